@@ -2,12 +2,10 @@
 import { h } from './dom.js';
 import { fen, t, yuan } from './words.js';
 
-/** @typedef {{[field: string]: any}} Message A message of the API. */
-
 /**
  * The fen of a fee that neither the insurance fund has paid, nor the ledger has seen. Behind a gateway, the province's
  * platform pays from the own account first, and the ledger gets only the rest.
- * @param {Message} payment
+ * @param {Api.Payment} payment
  */
 export function paidOutside({ partial, total, fund, amount }) {
   if (partial || total == null || fund == null) return 0;
@@ -16,11 +14,10 @@ export function paidOutside({ partial, total, fund, amount }) {
 
 /**
  * The fen that an agency has recovered of a payment, or of one of its legs. Reversed recoveries do not count.
- * @param {Message} payment
+ * @param {Api.Payment} payment
  * @param {number} [leg]
  */
 export function recovered(payment, leg) {
-  /** @type {Message[]} */
   const refunds = payment.refunds;
   const recoveries = refunds.filter(refund => refund.recovered_by && !refund.undoes && !refund.undone);
   const parts = leg === undefined ? recoveries : recoveries.flatMap(refund => refund.legs).filter(part => part.leg === leg);
@@ -29,7 +26,7 @@ export function recovered(payment, leg) {
 
 /**
  * Says what has gone back of a payment, or of one of its legs. Empty if nothing has.
- * @param {Message} payment
+ * @param {Api.Payment} payment
  * @param {number} [leg]
  */
 export function backWords(payment, leg) {
@@ -43,7 +40,7 @@ export function backWords(payment, leg) {
 
 /**
  * The same as a line below an amount in a list.
- * @param {Message} payment
+ * @param {Api.Payment} payment
  * @param {number} [leg]
  */
 export function refunded(payment, leg) {

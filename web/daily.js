@@ -8,7 +8,7 @@ import { now, own } from './server.js';
 import { isDay } from './target.js';
 import { day, second, t, word, yuan } from './words.js';
 
-/** @typedef {{[field: string]: any}} Payment gongji.v1.Payment */
+/** @typedef {Api.Payment} Payment */
 
 const STATES = ['PAID', 'PARTLY_REFUNDED', 'REFUNDED', 'REVERSED'];
 

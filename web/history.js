@@ -10,8 +10,7 @@ import { get } from './server.js';
 import { isOutside } from './standing.js';
 import { donorOf, fen, minute, money, second, short, t, word, yuan } from './words.js';
 
-/** @typedef {{[field: string]: any}} Message A message of the API. */
-/** @typedef {{person: Message, spendable: Message}} Records What the page of a person has loaded. */
+/** @typedef {{person: Api.Person, spendable: Api.Spendable}} Records What the page of a person has loaded. */
 
 /** The number of rows that are asked for at a time. */
 const ROWS = 20;
@@ -32,19 +31,18 @@ const row = (title, lines, figure, actions) =>
 /** @param {string} text A line that asks for attention, unless it is empty. */
 const warning = text => text && h('p.why', text);
 
-/** @param {Message} record Names the agency that has acted for the person, if one has. */
+/** @param {{agency?: Api.Grant['agency']}} record Names the agency that has acted for the person, if one has. */
 const counter = ({ agency }) => agency && t('acted', { office: agencyName(agency) });
 
-/** @param {Message} payment */
+/** @param {Api.Payment} payment */
 const when = ({ payment, at }) => h('a', { href: `#/payment/${payment}`, title: second(at) }, minute(at));
 
-/** @param {Message} payment */
+/** @param {Api.Payment} payment */
 const where = ({ area, usage, institution }) => `${city(area)}${t('comma')}${word('use', usage)} ${institution}`;
 
-/** @param {Message} one A payment for the person. */
+/** @param {Api.Payment} one A payment for the person. */
 function payment(one) {
   const cell = (/** @type {string} */ amount, none = '–') => h('td.number', fen(amount) ? money(amount) : h('span.muted', none));
-  /** @type {Message[]} */
   const obstacles = one.obstacles;
   return h('tr', h('td', when(one)),
     h('td', where(one), paidOutside(one) > 0 && h('p.muted', t('payment.besides', { amount: yuan(paidOutside(one)) })),
@@ -54,23 +52,23 @@ function payment(one) {
     cell(one.own ? one.own.amount : '0', paidOutside(one) ? t('own.unseen') : '–'), cell(one.aid), cell(one.cash));
 }
 
-/** @type {(one: Message, donor: string) => Element[]} The donor's parts of a payment. */
-const aid = (one, donor) => /** @type {Message[]} */ (one.legs).flatMap((leg, at) => leg.donor !== donor ? [] :
+/** @type {(one: Api.Payment, donor: string) => Element[]} The donor's parts of a payment. */
+const aid = (one, donor) => one.legs.flatMap((leg, at) => leg.donor !== donor ? [] :
   [row([when(one), ' ', link(one.beneficiary)], [where(one)], [money(leg.amount), refunded(one, at)])]);
 
-/** @type {(one: Message, spendable: Message) => *[]} The sums of an active relation, and what stops or awaits its quota. */
+/** @type {(one: Api.Relation, spendable: Api.Spendable) => *[]} The sums of an active relation, and what stops or awaits its quota. */
 function activeLines(one, { given }) {
-  const obstacle = given.find((/** @type {Message} */ source) => source.relation.relation === one.relation)?.obstacle;
+  const obstacle = given.find(source => source.relation.relation === one.relation)?.obstacle;
   return [quotaWords(one), obstacle && warning(t('overview.stopped', { why: obstacleWords(obstacle) })), warning(waitingWords(one))];
 }
 
-/** @type {(one: Message, person: Message) => Promise<*[]>} The state of a relation that is proposed, or has ended. */
+/** @type {(one: Api.Relation, person: Api.Person) => Promise<*[]>} The state of a relation that is proposed, or has ended. */
 async function inactiveLines(one, person) {
   if (one.state === 'RELATION_STATE_PROPOSED') return [warning(stateWords(one))];
   return [stateWords(one), warning(await deathWords(one, person)), one.state === 'RELATION_STATE_RELEASED' && releasedWords(one)];
 }
 
-/** @type {(one: Message, records: Records, actions: *) => Promise<Element>} A relation, seen from one of its parties. */
+/** @type {(one: Api.Relation, records: Records, actions: *) => Promise<Element>} A relation, seen from one of its parties. */
 async function relation(one, { person, spendable }, actions) {
   const gives = one.donor === person.person, isActive = one.state === 'RELATION_STATE_ACTIVE';
   const title = gives ? t('overview.to', { kin: word('kin', one.kinship) }) : t('overview.from', { kin: donorOf(one) });
@@ -79,18 +77,18 @@ async function relation(one, { person, spendable }, actions) {
     isActive && (one.direct ? t('quota.direct') : t('overview.unused', { amount: money(one.unused) })), actions);
 }
 
-/** @param {Message} one */
+/** @param {Api.Grant} one */
 const grant = one => row([t('overview.to', { kin: word('kin', one.kinship) }), ' ', link(one.beneficiary)],
   [[second(one.at), counter(one)].filter(Boolean).join(t('comma')), one.agency && site.senderOf?.(one.decision)], money(one.amount));
 
-/** @param {Message} one */
+/** @param {Api.Application} one */
 const application = one => row(word('application', one.state, { reason: word('declined', one.reason) }),
   [one.state === 'APPLICATION_STATE_OPEN' && warning(t('application.lapses', { time: second(one.lapses_at) })),
     [second(one.made_at), t('application.id', { id: one.application }), relationId(one), counter(one)].filter(Boolean).join(t('comma')),
     one.agency && site.senderOf?.(one.application)],
   money(one.amount));
 
-/** @param {Message} one */
+/** @param {Api.Booking} one */
 function booking(one) {
   const isDebit = one.kind === 'BOOKING_KIND_DEBIT';
   const why = word('booking', isDebit ? one.debit_reason : one.credit_kind);
@@ -100,9 +98,10 @@ function booking(one) {
 
 /**
  * A list of a person. It is left out if it is empty.
+ * @template Row
  * @param {string} title
  * @param {string} path
- * @param {(one: Message) => *} rowOf
+ * @param {(one: Row) => *} rowOf
  * @param {Element} [head]
  */
 async function list(title, path, rowOf, head) {
@@ -128,11 +127,11 @@ async function list(title, path, rowOf, head) {
 /**
  * All lists of a person.
  * @param {Records} records
- * @param {(relation: Message) => *} actionsOf What can be done with a relation.
+ * @param {(relation: Api.Relation) => *} actionsOf What can be done with a relation.
  */
 export async function histories(records, actionsOf) {
   const { person } = records.person, outside = isOutside(records.person);
-  const of = `/v1/persons/${person}`, related = (/** @type {Message} */ one) => relation(one, records, actionsOf(one));
+  const of = `/v1/persons/${person}`, related = (/** @type {Api.Relation} */ one) => relation(one, records, actionsOf(one));
   const head = h('tr', ['time', 'place', 'amount', 'own', 'family', 'cash'].map((key, at) =>
     h(at > 1 ? 'th.number' : 'th', t(`column.${key}`))));
   // The ledger has only a part of the history of an account that is kept outside, and the titles say so.

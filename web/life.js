@@ -5,14 +5,13 @@ import { h } from './dom.js';
 import { hasRole } from './server.js';
 import { fen, minute, money, monthName, second, t } from './words.js';
 
-/** @typedef {{[field: string]: any}} Message A message of the API. */
 /** @typedef {{kind: string, name: string}} Part A source that has paid. */
 /** @typedef {{title: string, more?: *, at?: string, id?: string, href?: string|false, next?: boolean}} Step */
 
 /** True for readers who have the page of the months. */
 export const seesMonths = () => hasRole('national', 'auditor', 'province');
 
-/** @type {(share: Message) => Step[]} The steps of a payment's share in the clearing of a month. */
+/** @type {(share: Api.ClearingShare) => Step[]} The steps of a payment's share in the clearing of a month. */
 function clearingOf({ month, payer, payee, amount, stage }) {
   const [from, to] = [payer.slice(0, 2), payee.slice(0, 2)];
   const values = { month: monthName(month), payer: city(payer), payee: city(payee), amount: money(amount.replace('-', '')) };
@@ -28,26 +27,26 @@ function clearingOf({ month, payer, payee, amount, stage }) {
   return [{ ...step, title: t('life.clearing', values) }, ...later[stage] || []];
 }
 
-/** @type {(refund: Message, parts: Part[]) => string} The sources that have got money back, or have paid it again. */
+/** @type {(refund: Api.RefundRecord, parts: Part[]) => string} The sources that have got money back, or have paid it again. */
 function sharesOf({ cash, own, legs }, parts) {
   const aid = parts.filter(part => part.kind === 'aid');
-  /** @type {(name: string, part: Message) => string} */
+  /** @type {(name: string, part: {amount: string, transit?: string}) => string} */
   const share = (name, { amount, transit }) => `${name} ${money(amount)}${transit ? t('refund.transit') : ''}`;
-  const ofDonor = (/** @type {Message} */ leg) => share(aid[leg.leg].name, leg) + (leg.account ? t('refund.account') : '');
+  const ofDonor = (/** @type {Api.RefundRecord['legs'][0]} */ leg) => share(aid[leg.leg].name, leg) + (leg.account ? t('refund.account') : '');
   const shares = [fen(cash) > 0 && share(t('part.cash'), { amount: cash }), ...legs.map(ofDonor), own && share(t('part.own'), own)];
   return shares.filter(Boolean).join(t('list.comma'));
 }
 
-/** @type {(refund: Message, payment: Message, parts: Part[]) => Step} A refund, a recovery, or the reversal of one. */
+/** @type {(refund: Api.RefundRecord, payment: Api.Payment, parts: Part[]) => Step} A refund, a recovery, or the reversal of one. */
 function refundOf(refund, payment, parts) {
-  const first = payment.refunds.find((/** @type {Message} */ other) => other.refund === refund.undoes) || refund;
+  const first = payment.refunds.find(other => other.refund === refund.undoes) || refund;
   const values = { amount: money(refund.amount), office: first.recovered_by && agencyName(first.recovered_by), file: first.file };
   const [done, undone] = first.recovered_by ? ['refund.recovered', 'refund.unrecovered'] : ['life.refund', 'refund.undone'];
   return { at: refund.at, id: refund.refund, more: sharesOf(refund, parts),
     title: t(refund.undoes ? undone : done, values) + (refund.undone ? t('refund.void') : '') };
 }
 
-/** @type {(cancellation: Message) => Step} A cancellation at the province's platform (rule `reversal-cancellation`). */
+/** @type {(cancellation: Api.Cancellation) => Step} A cancellation at the province's platform (rule `reversal-cancellation`). */
 function cancellationOf({ reference, number, booked_on: day, unanswered, confirmed, reversed }) {
   const isWaiting = !confirmed && unanswered > 0;
   const state = confirmed ? 'confirmed' : isWaiting ? 'unanswered' : reversed ? 'reversed' : 'failed';
@@ -63,9 +62,9 @@ const item = ({ title, more, at, id, href, next }) => h('li', { 'data-next': nex
   h('code', { title: t('life.place') }, id || ''));
 
 /**
- * @param {Message} payment
+ * @param {Api.Payment} payment
  * @param {Part[]} parts
- * @param {Message} [hold] The hold by which the payment was found.
+ * @param {Api.Hold} [hold] The hold by which the payment was found.
  */
 export function life(payment, parts, hold) {
   const names = parts.map(({ name }, at) => at ? name.toLowerCase() : name).join(t('life.then'));
@@ -73,10 +72,10 @@ export function life(payment, parts, hold) {
     payment.authorised_at !== payment.at && { at: payment.authorised_at, id: hold && hold.hold, title: t('life.hold') },
     { at: payment.at, id: payment.payment, title: t('life.paid'), more: parts[1] && t('life.order', { parts: names }) },
     payment.refunds_missing && { title: t('refund.missing'), more: t('refund.missing.more') },
-    ...payment.refunds.map((/** @type {Message} */ refund) => refundOf(refund, payment, parts)),
+    ...payment.refunds.map(refund => refundOf(refund, payment, parts)),
     ...payment.cancellations.map(cancellationOf),
     payment.reversed && { title: t('life.reversed') },
     ...payment.clearing.flatMap(clearingOf),
   ];
-  return h('section.life', h('h2', t('life')), h('ol', steps.filter(Boolean).map(item)));
+  return h('section.life', h('h2', t('life')), h('ol', steps.filter(step => !!step).map(item)));
 }

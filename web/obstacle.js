@@ -1,19 +1,17 @@
 // The words for the reasons why money does not pay. The ledger finds the reasons.
 import { day, donorOf, fen, settings, t, textOf, word } from './words.js';
 
-/** @typedef {{[field: string]: any}} Message A message of the API. */
-
 /**
  * The page's own words for a reason, or else those that the node has sent with it.
  * @param {string} reason A value of gongji.v1.Reason.
- * @param {Message} [message] The message that has the reason.
+ * @param {Pick<Api.Obstacle, 'reason_text'>} [message] The message that has the reason.
  */
 export function ruleWords(reason, message) {
   const name = reason.replace('REASON_', ''), sent = message?.reason_text?.[settings.lang];
   return textOf(`obstacle.${name}`) || textOf(`passed.${name}`) || sent || name;
 }
 
-/** @param {Message} obstacle gongji.v1.Obstacle */
+/** @param {Api.Obstacle} obstacle gongji.v1.Obstacle */
 export function obstacleWords(obstacle) {
   const { kind, reason, release_cause: cause, finished_at: at } = obstacle;
   if (kind === 'OBSTACLE_KIND_RULE') return ruleWords(reason, obstacle);
@@ -23,13 +21,13 @@ export function obstacleWords(obstacle) {
 /** @param {string} text */
 const capital = text => text.charAt(0).toUpperCase() + text.slice(1);
 
-/** @param {Message} skipped gongji.v1.Skipped: a relative who was passed over. */
+/** @param {Api.Skipped} skipped gongji.v1.Skipped: a relative who was passed over. */
 export const skippedWords = skipped => capital(t('obstacle', { who: donorOf(null), why: ruleWords(skipped.reason, skipped) }));
 
 /**
  * One reason for the cash of a payment, with its source in front of it.
- * @param {Message} obstacle
- * @param {Message} payment
+ * @param {Api.Obstacle} obstacle
+ * @param {Api.Payment} payment
  */
 export function whyCash(obstacle, payment) {
   // The ledger knows that an account was empty only if it has taken the last of its money.

@@ -12,13 +12,12 @@ import { isInstitution, isPerson } from './target.js';
 import { plain } from './typed.js';
 import { donorOf, fen, money, t } from './words.js';
 
-/** @typedef {{[field: string]: any}} Message A message of the API. */
-/** @typedef {{person: Message, spendable: Message}} Records What the page of a person has loaded. */
+/** @typedef {{person: Api.Person, spendable: Api.Spendable}} Records What the page of a person has loaded. */
 /**
  * What can be done on the page. Each function returns what `h` takes as children. The console itself has none.
  * @typedef {Object} Actions
  * @property {(records: Records) => *} [ofPerson] Stands below the page's first sentence.
- * @property {(relation: Message, records: Records) => *} [ofRelation] Stands in the row of a relation in any state.
+ * @property {(relation: Api.Relation, records: Records) => *} [ofRelation] Stands in the row of a relation in any state.
  */
 
 /** The sources of a payment in the order in which they are used. */

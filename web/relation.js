@@ -3,7 +3,7 @@ import { agencyName } from './agency.js';
 import { find } from './server.js';
 import { day, fen, money, second, t, word } from './words.js';
 
-/** @typedef {{[field: string]: any}} Relation gongji.v1.Relation */
+/** @typedef {Api.Relation} Relation */
 
 /** @param {*[]} parts Those that are not empty become one line. */
 const line = parts => parts.filter(Boolean).join(t('comma'));
@@ -11,7 +11,7 @@ const line = parts => parts.filter(Boolean).join(t('comma'));
 /** @type {(key: string, amount: string) => string|false} Names an amount unless it is zero. */
 const unlessZero = (key, amount) => fen(amount) > 0 && t(key, { amount: money(amount) });
 
-/** @param {Relation} relation Its id, which ends it at a counter. */
+/** @param {{relation: string}} relation Its id, which ends it at a counter. */
 export const relationId = ({ relation }) => `${t('overview.relation')} ${relation}`;
 
 /** @param {Relation} relation */

@@ -9,7 +9,7 @@ import { brief, t } from './words.js';
 /** The latest payments that are compared, and the most institutions that are asked. */
 const COMPARED = 300, ASKED = 40;
 
-/** @typedef {{[field: string]: any}} Payment gongji.v1.Payment */
+/** @typedef {Api.Payment} Payment */
 
 /** @param {Payment} one The sums on its receipt, besides the personal share. */
 const sums = one => [one.total, one.fund, one.cash, ...[one.own, ...one.legs].map(part => part && part.amount)];

@@ -15,7 +15,7 @@ export class Problem extends Error {
   }
 }
 
-/** Asks for a path. Fails with a `Problem`. */
+/** @type {<Path extends string>(path: Path) => Promise<Api.AnswerTo<Path>>} Asks for a path. Fails with a `Problem`. */
 export const get = path => request(path);
 
 /** The same with further options of `fetch`, and with more milliseconds for the answer. */
@@ -39,7 +39,10 @@ export async function request(path, options = {}, extra = 0) {
   }
 }
 
-/** Asks for a path, and returns null if there is no such record, or if its id has another form. */
+/**
+ * Asks for a path, and returns null if there is no such record, or if its id has another form.
+ * @type {<Path extends string>(path: Path) => Promise<?Api.AnswerTo<Path>>}
+ */
 export const find = path => get(path).catch(problem => {
   if (problem.status === 404 || problem.reason === 'INVALID_ARGUMENT') return null;
   throw problem;

@@ -9,24 +9,22 @@ import { placeOf } from './provinces.js';
 import { find, get, now } from './server.js';
 import { day, fen, money, nameOf, t, word } from './words.js';
 
-/** @typedef {{[field: string]: any}} Message A message of the API. */
-
 const DAY_MS = 86_400_000;
 /** The days for last bills under a policy without `last_bill_days`. */
 const DEFAULT_LAST_BILL_DAYS = 30;
 
-/** @param {Message} person */
+/** @param {Api.Person} person */
 export const isDeceased = ({ status }) => status === 'INSURANCE_STATUS_DECEASED';
-/** @param {Message} person True if the province keeps the account in its own book. */
+/** @param {Api.Person} person True if the province keeps the account in its own book. */
 export const isOutside = ({ account }) => Boolean(account?.outside);
 
 /** @param {*[]} parts Those that are not empty become a paragraph. */
 const sentences = parts => parts.filter(Boolean).join(t('reader.gap'));
 
-/** @param {Message} person */
+/** @param {Api.Person} person */
 const keeper = ({ account }) => ({ province: nameOf(placeOf(account.area)) });
 
-/** @param {Message} person What the account of a person who has died may still pay (rule `death-last-bills`). */
+/** @param {Api.Person} person What the account of a person who has died may still pay (rule `death-last-bills`). */
 async function estateWords(person) {
   if (!person.account) return t('deceased.no_account');
   if (isOutside(person)) return t('own.outside.more', keeper(person));
@@ -36,15 +34,14 @@ async function estateWords(person) {
   return day(now()) <= last ? t('deceased.bills', { last }) : sentences([t('deceased.late', { last }), t('deceased.heirs')]);
 }
 
-/** @param {Message} suspension */
+/** @param {Api.Suspension} suspension */
 function suspensionWords({ since, file, reason, imposed_by: by }) {
   return sentences([t('person.suspended.more', { since: day(since), file, reason: word('suspension', reason) }),
     by && t('person.suspended.by', { office: agencyName(by) })]);
 }
 
-/** @type {(spendable: Message, institution: string) => string} The bill for which the amount is computed. */
+/** @type {(spendable: Api.Spendable, institution: string) => string} The bill for which the amount is computed. */
 function billWords({ area: code, sources }, institution) {
-  /** @type {Message[]} */
   const all = sources;
   // An account that is kept outside pays at home, so it is not called barred.
   const barred = all.filter(({ relation, obstacle }) => obstacle?.reason && (relation || obstacle.reason !== 'REASON_ACCOUNT_OUTSIDE'));
@@ -52,9 +49,9 @@ function billWords({ area: code, sources }, institution) {
     barred.length > 0 && t('overview.barred', { count: barred.length }), all.length === 0 && t('overview.nothing')]);
 }
 
-/** @type {(person: Message, spendable: Message, institution: string) => Element} */
+/** @type {(person: Api.Person, spendable: Api.Spendable, institution: string) => Element} */
 function outsideHeadline(person, spendable, institution) {
-  const hasDonors = spendable.sources.some((/** @type {Message} */ source) => source.relation);
+  const hasDonors = spendable.sources.some(source => source.relation);
   const more = t('own.outside.more', keeper(person));
   if (!hasDonors) return answer(t('own.outside.first', keeper(person)), t('own.outside.ask'));
   if (spendable.refusal) return answer(t('own.aid.refused', { why: ruleWords(spendable.refusal, spendable) }), more);
@@ -63,8 +60,8 @@ function outsideHeadline(person, spendable, institution) {
 
 /**
  * The first sentence: what would pay a bill.
- * @param {Message} person
- * @param {Message} spendable
+ * @param {Api.Person} person
+ * @param {Api.Spendable} spendable
  * @param {string} institution
  */
 export async function headline(person, spendable, institution) {
@@ -90,7 +87,7 @@ async function transferWords(id) {
 
 /**
  * What a clerk must know before she reads the figures.
- * @param {Message} person
+ * @param {Api.Person} person
  * @param {string} asked The id that has led to the person.
  */
 export async function notices(person, asked) {
@@ -107,22 +104,21 @@ export async function notices(person, asked) {
 /** @type {(label: string, amount: string) => string[]|false} A row of the facts, unless its amount is zero. */
 const unlessZero = (label, amount) => fen(amount) > 0 && [label, money(amount)];
 
-/** @param {Message} person The sums of the account. */
+/** @param {Api.Person} person The sums of the account. */
 function sums({ account, returning, retained = [] }) {
-  /** @type {Message[]} */
   const later = returning;
   const frozen = [unlessZero(t('person.reserved'), account.reserved), unlessZero(t('person.held'), account.held),
     ...later.map(({ returns_at: at, amount }) => [t('overview.returning', { day: day(at) }), money(amount)]),
-    .../** @type {Message[]} */ (retained).map(one => [t('overview.retained', { day: day(one.returns_at) }), money(one.amount)])];
+    ...retained.map(one => [t('overview.retained', { day: day(one.returns_at) }), money(one.amount)])];
   if (account.outside) {
     return [[t('own.balance'), t('own.unknown')], account.uncovered && [t('person.quotas'), t('person.uncovered')], ...frozen,
       unlessZero(t('own.returns'), account.available)];
   }
   return [[t('overview.available'), money(account.available)], ...frozen,
-    ...['credited', 'debited', 'paid_out'].map(key => unlessZero(t(`overview.${key}`), account[key]))];
+    .../** @type {const} */ (['credited', 'debited', 'paid_out']).map(key => unlessZero(t(`overview.${key}`), account[key]))];
 }
 
-/** @param {Message} person */
+/** @param {Api.Person} person */
 export function personFacts(person) {
   const { account, insurance, retired, provisional, wallet_active: isActive } = person;
   return facts([

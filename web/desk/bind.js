@@ -9,7 +9,6 @@ import { choiceField, Mistake, selectField, textField } from './fields.js';
 import { reasonOf } from './refusals.js';
 import { isInsured } from './tasks.js';
 
-/** @typedef {import('./api.js').Message} Message */
 /** @typedef {import('./fields.js').Field} Field */
 /** @typedef {import('./form.js').Values} Values */
 
@@ -40,11 +39,11 @@ function enrolment(party) {
   } };
 }
 
-/** @type {(id: string, values: Values) => Message} */
+/** @type {(id: string, values: Values) => Api.Sent<Api.Transaction>} */
 function binding(id, { direction, card, kinship, self, relative }) {
   if (card === id) throw new Mistake('card', t('refusal.SAME_PERSON'));
   const gives = direction === 'gives', seenByDonor = gives ? kinship : /** @type {Values} */ (inverse)[kinship] || kinship;
-  const parties = { donor: gives ? id : card, beneficiary: gives ? card : id, kinship: `KINSHIP_${seenByDonor}` };
+  const parties = { donor: gives ? id : card, beneficiary: gives ? card : id, kinship: /** @type {Api.Kinship} */ (`KINSHIP_${seenByDonor}`) };
   if (!self && !relative) return { propose_relation: parties };
   return { enrol_and_propose: { ...parties, donor_enrolment: gives ? self : relative, beneficiary_enrolment: gives ? relative : self } };
 }
@@ -64,7 +63,7 @@ function work({ id, person }) {
     relative.element.hidden = true;
   });
 
-  /** @type {(forecast: Message, values: Values) => Mistake|undefined} */
+  /** @type {(forecast: Api.Result, values: Values) => Mistake|undefined} */
   function refused(forecast, values) {
     const unknown = String(forecast.hint?.unknown_party || ''), own = values.direction === 'gives' ? 'DONOR' : 'BENEFICIARY';
     if (reasonOf(forecast) !== 'PERSON_UNKNOWN' || !unknown) return undefined;

@@ -6,10 +6,9 @@ import { cardField } from './card.js';
 import { choiceField, dayField, fileField, Mistake, noteField } from './fields.js';
 import { chosenIn, isDead, isInsured, weServe } from './tasks.js';
 
-/** @typedef {import('./api.js').Message} Message */
 /** @typedef {import('./tasks.js').Task} Task */
 
-/** @type {(before: (person: string) => Message[]) => Task['work']} A form that ends by setting the day of a death. */
+/** @type {(before: (person: string) => Api.Sent<Api.Transaction>[]) => Task['work']} A form that ends by setting the day of a death. */
 const dated = before => ({ id }) => ({
   fields: [dayField({ name: 'day', label: t('field.died') }), fileField(), noteField()],
   transactions(values) {
@@ -24,7 +23,7 @@ const revoke = ({ id }) => ({
   intro: t('task.revoke.intro'), fields: [fileField(), noteField()], transactions: ({ file }) => [{ revoke_death: { person: id, file } }],
 });
 
-/** @type {(person: Message, values: import('./form.js').Values) => Message} */
+/** @type {(person: Api.Person, values: import('./form.js').Values) => Api.Sent<Api.Transaction>} */
 function correction({ person, former_ids: former }, { kind, card, wrong, file }) {
   if (kind === 'join') return { undo_join: { person, file } };
   if (kind === 'former' && !former.includes(wrong)) throw new Mistake('wrong', t('correct.former.not'));
@@ -35,7 +34,7 @@ function correction({ person, former_ids: former }, { kind, card, wrong, file })
 
 /** @type {Task['work']} Only a person with several ids can have a wrong former one, or have been joined. */
 function correct(subject) {
-  const person = subject.person || {}, kinds = ['new', 'wrong', ...person.former_ids.length ? ['former', 'join'] : []];
+  const person = /** @type {Api.Person} */ (subject.person), kinds = ['new', 'wrong', ...person.former_ids.length ? ['former', 'join'] : []];
   const kind = choiceField({ name: 'kind', label: t('correct.kind'),
     options: kinds.map(value => ({ value, label: t(`correct.${value}`), hint: t(`correct.${value}.hint`) })) });
   const card = cardField({ name: 'card', label: t('correct.card') }), wrong = cardField({ name: 'wrong', label: t('correct.former.card') });

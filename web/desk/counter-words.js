@@ -8,47 +8,48 @@ import { premiumName } from './premium.js';
 import { eventsOf, fieldsOf } from './steps.js';
 import { weServe, served } from './tasks.js';
 
-/** @typedef {import('./api.js').Message} Message */
 /** @typedef {import('./api.js').Step} Step */
 /** @typedef {import('./explain.js').Explanation} Explanation */
-/** @typedef {(fields: Message, step: Step, steps: Step[]) => Explanation | Promise<Explanation>} Explainer */
+/** @typedef {(fields: import('./steps.js').Fields, step: Step, steps: Step[]) => Explanation | Promise<Explanation>} Explainer */
+
+/** @typedef {Pick<Api.Relation, 'relation'|'donor'|'beneficiary'|'kinship'>} Parties */
 
 /** An item is shown without a record for which the ledger needs longer than this. */
 const PATIENCE_MS = 3000;
 
-/** @type {(path: string) => Promise<Message>} Empty if the ledger does not answer. */
-export const lookUp = path => Promise.race([get(path).catch(() => ({})), new Promise(done => setTimeout(done, PATIENCE_MS, {}))]);
+/** @type {<Path extends string>(path: Path) => Promise<Partial<Api.AnswerTo<Path>>>} Empty if the ledger does not answer. */
+export const lookUp = path => /** @type {Promise<any>} */ (Promise.race([get(path).catch(() => ({})), new Promise(done => setTimeout(done, PATIENCE_MS, {}))]));
 
-/** @type {Map<string, Message>} Only the parties and the kinship are read from these, which hardly ever change. */
+/** @type {Map<string, Api.Relation>} Only the parties and the kinship are read from these, which hardly ever change. */
 const relations = new Map();
 
 /** @param {string} id */
 async function relationOf(id) {
   const relation = relations.get(id) || (await lookUp(`/v1/relations/${id}`)).relation;
   if (relation) relations.set(id, relation);
-  return /** @type {Message} */ (relation || { relation: id });
+  return /** @type {Api.Relation} */ (relation || { relation: id });
 }
 
 /** @type {(term: string, id?: string) => any[]|false} */
 export const personRow = (term, id) => !!id && [t(term), maskOf(id) && h('b.mask', maskOf(id)), ' ', h('code', id)];
 /** @type {(term: string, amount: string) => any[]} */
 export const amountRow = (term, amount) => [term, h('b', t('fact.yuan', { amount: money(amount) }))];
-/** @param {Message} fields */
+/** @param {{file?: string}} fields */
 export const fileRow = ({ file }) => !!file && [t('form.file'), file];
 /** @param {string} id */
 const pageOf = id => ({ href: `#/person/${id}`, label: t('next.person') });
 
-/** @param {Message} relation The facts that every item about a relation has. */
+/** @param {Parties} relation The facts that every item about a relation has. */
 const about = ({ relation, donor, beneficiary, kinship }) => ({
   facts: [personRow('fact.donor', donor), personRow('fact.beneficiary', beneficiary),
     !!kinship && [t('fact.kinship'), t('fact.kinship.is', { kin: word('kin', kinship) })], !!relation && [t('fact.relation'), relation]],
   persons: [donor, beneficiary].filter(Boolean),
 });
 
-/** @type {(relation: Message) => Explanation['back']} The page of the party who is at the counter, or else the donor's. */
-const partyPage = ({ donor, beneficiary }) => donor && pageOf(served.person === beneficiary ? beneficiary : donor);
+/** @type {(relation: Parties) => Explanation['back']} The page of the party who is at the counter, or else the donor's. */
+const partyPage = ({ donor, beneficiary }) => donor ? pageOf(served.person === beneficiary ? beneficiary : donor) : undefined;
 
-/** @type {(relation: Message, isActive: boolean) => Promise<Explanation['next']>} Only the donor's office sets a quota. */
+/** @type {(relation: Parties, isActive: boolean) => Promise<Explanation['next']>} Only the donor's office sets a quota. */
 async function quotaNext({ relation, donor }, isActive) {
   const isOurDonor = isActive && donor && weServe((await lookUp(`/v1/persons/${donor}`)).person);
   return isOurDonor ? [{ href: `#/person/${donor}/quota/${relation}`, label: t('task.quota') }] : [];
@@ -57,7 +58,7 @@ async function quotaNext({ relation, donor }, isActive) {
 /** @param {string} key A sentence that must not be overlooked. */
 const warning = key => h('strong.warning', t(key));
 
-/** @param {Message} relation True if the cards make a parent the younger one, or a child the older one. */
+/** @param {Parties} relation True if the cards make a parent the younger one, or a child the older one. */
 function isReversed({ donor, beneficiary, kinship }) {
   if (!birthYearOf(donor) || !birthYearOf(beneficiary)) return false;
   const yearsOlder = birthYearOf(donor) - birthYearOf(beneficiary);
@@ -68,7 +69,7 @@ function isReversed({ donor, beneficiary, kinship }) {
 async function binding(fields, step) {
   const isActive = eventsOf(step, 'relation_accepted').length > 0, isDone = step.result?.outcome === 'OUTCOME_DONE';
   // A forecast's ids are not those that the ledger will give.
-  const relation = { ...fields, relation: isDone && eventsOf(step, 'relation_proposed')[0]?.relation };
+  const relation = { ...fields, relation: isDone ? eventsOf(step, 'relation_proposed')[0]?.relation : '' };
   const enrolled = eventsOf(step, 'person_enrolled').map(one => ({ insurance: word('insurance', one.insurance), area: area(one.area),
     party: t(one.person === fields.donor ? 'fact.donor' : 'fact.beneficiary').toLowerCase() }));
   return {
@@ -95,7 +96,7 @@ async function declining(fields) {
   return { ...about(relation), back: partyPage(relation), will: [t('will.decline')], headline: t('did.decline') };
 }
 
-/** @type {(made: Message, isDone: boolean) => Promise<Partial<Explanation>>} What the province's book has answered so far. */
+/** @type {(made: Api.ApplicationMade, isDone: boolean) => Promise<Partial<Explanation>>} What the province's book has answered so far. */
 async function application(made, isDone) {
   const found = isDone && (await lookUp(`/v1/applications/${made.application}`)).application;
   const state = found ? found.state.replace('APPLICATION_STATE_', '') : 'OPEN';
@@ -141,7 +142,6 @@ function returns(step) {
 /** @type {Explainer} */
 async function release(fields, step) {
   const relation = await relationOf(fields.relation), { facts, persons } = about(relation), back = returns(step);
-  /** @type {Message[]} */
   const retained = relation.donor && (await lookUp(`/v1/persons/${relation.donor}`)).person?.retained || [];
   const notes = retained.filter(one => one.relation === fields.relation)
     .map(one => t('will.retained', { amount: money(one.amount), time: second(one.returns_at) }));
@@ -161,7 +161,7 @@ async function recall(fields, step) {
 /** @type {Explainer} */
 async function premium(fields, step) {
   const [paid] = eventsOf(step, 'settled'), cash = { amount: money(paid?.cash || '0.00') }, hasCash = !!paid && fen(paid.cash) > 0;
-  const legs = await Promise.all(/** @type {Message[]} */ (paid?.legs || []).map(async leg => {
+  const legs = await Promise.all((paid?.legs || []).map(async leg => {
     const relation = await relationOf(leg.relation), donor = donorOf(relation.kinship && relation);
     return amountRow(`${t('fact.aid', { donor })} ${relation.donor ? short(relation.donor) : leg.relation}`, leg.amount);
   }));
@@ -210,7 +210,7 @@ function freeing(fields, step) {
 
 /** @type {Explainer} */
 function parting(fields, step) {
-  const [undone = { person: fields.person }] = eventsOf(step, 'join_undone');
+  const [undone = { person: fields.person, other: '' }] = eventsOf(step, 'join_undone');
   return { ...ofPerson(undone.person, 'part'), persons: [undone.person, undone.other].filter(Boolean),
     will: [t('will.part'), t('will.part.money')], notes: [t('will.part.money')],
     facts: [personRow('fact.keeps', undone.person), personRow('fact.returns', undone.other), fileRow(fields)] };

@@ -55,6 +55,6 @@ export const measureLink = (verb, subject, label) =>
 
 /** @type {import('../frame.js').Page} The console's page of a payment, which the office that was paid can recover. */
 export async function deskPaymentPage(address) {
-  return paymentPage(/** @type {any} */ (address), null, (/** @type {import('./api.js').Message} */ { payment, area, amount, refunded }) =>
+  return paymentPage(/** @type {any} */ (address), null, (/** @type {Api.Payment} */ { payment, area, amount, refunded }) =>
     isOurs(area) && fen(amount) > fen(refunded) && h('p', measureLink('recover', payment)));
 }

@@ -20,7 +20,7 @@ export const mayPrepare = () => worksAs('finance') && (isProvince() || me.office
 /** @type {(month: string) => Promise<Item[]>} The items about a month that wait, or whose outcome is unknown. */
 export const openItems = month => itemsOf(`list=open&month=${month}`);
 
-/** @type {(line: import('./api.js').Message) => string} */
+/** @type {(line: {payer: string, payee: string}) => string} */
 const keyOf = ({ payer, payee }) => `${payer} ${payee}`;
 
 /** @type {(book: Book) => Promise<Book>} Adds the items that have paid each line. */

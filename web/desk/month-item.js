@@ -36,6 +36,7 @@ const SHOWN_LINES = 12;
 /** @type {(step: import('./api.js').Step) => Entry} */
 function entryOf(step) {
   const { payer, payee, amount: text = '0.00', reason, file } = fieldsOf(step);
+  /** @type {Partial<Api.ClearingPaid & Api.ClearingRecalled>[]} */
   const [event = {}] = [...eventsOf(step, 'clearing_paid'), ...eventsOf(step, 'clearing_recalled')];
   const amount = fen(text);
   const toFund = fen(event.refilled || '0.00');

@@ -15,6 +15,14 @@ export function payeesTask(month) {
   const words = h('output', t('payees.counting'));
   request(`/desk/payees/${month}`, {}, TOTAL_MS).then(
     ({ due }) => put(words, t('payees.due', { amount: money(due) })),
-    failure => put(words, mistakeOf(failure).message));
-  return h('div.payees', section(t('payees.title'), h('div.tasks', h('p', h('span.muted', monthWords(month)), words), downloads(month, { payees: 'statement.xlsx' })), h('p.muted', t('payees.more'))));
+    failure => put(words, mistakeOf(failure).message),
+  );
+  return h(
+    'div.payees',
+    section(
+      t('payees.title'),
+      h('div.tasks', h('p', h('span.muted', monthWords(month)), words), downloads(month, { payees: 'statement.xlsx' })),
+      h('p.muted', t('payees.more')),
+    ),
+  );
 }

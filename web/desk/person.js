@@ -21,7 +21,6 @@ import { weServe, served } from './tasks.js';
 import { focusForm, workForm } from './work.js';
 
 /** @typedef {import('./api.js').Item} Item */
-/** @typedef {import('./api.js').Message} Message */
 /** @typedef {import('./tasks.js').Task} Task */
 /** @typedef {import('./tasks.js').Subject} Subject */
 
@@ -97,7 +96,7 @@ export async function deskPersonPage([id, name, chosen], frame) {
   const work = workplace();
   /** @type {Subject} */
   const subject = { id, person: null, relations: [] };
-  /** @type {(relation: Message, records: {person: Message}) => any} */
+  /** @type {(relation: Api.Relation, records: {person: Api.Person}) => any} */
   const ofRelation = (relation, { person }) => {
     const known = Object.assign(subject, { id: person.person, person });
     if (!known.relations.some(one => one.relation === relation.relation)) known.relations.push(relation);
@@ -105,7 +104,7 @@ export async function deskPersonPage([id, name, chosen], frame) {
     return fitting.length > 0 && h('p.rare', fitting.map(task =>
       h('button.link', { type: 'button', onclick: () => work.open(known, task, relation.relation) }, t(`task.${task}`))));
   };
-  /** @param {{person: Message}} records */
+  /** @param {{person: Api.Person}} records */
   const ofPerson = ({ person }) => {
     Object.assign(subject, { id: person.person, person });
     return work.element;

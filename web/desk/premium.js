@@ -4,9 +4,9 @@ import { day, money, t } from '../words.js';
 import { amountField, choiceField, Mistake } from './fields.js';
 import { chosenIn, isInsured } from './tasks.js';
 
-/** @typedef {{premium: string, year: number, exactly?: string}} Offer */
+/** @typedef {{premium: Api.Premium, year: number, exactly?: string}} Offer */
 
-/** @param {import('./api.js').Message} person Returns this year's premiums, and those of the next that have a tariff. */
+/** @param {Api.Person} person Returns this year's premiums, and those of the next that have a tariff. */
 async function offersFor({ area, insurance }) {
   const present = Number(day(now()).slice(0, 4));
   const premiums = insurance === 'INSURANCE_RESIDENT' ? ['PREMIUM_RESIDENT', 'PREMIUM_CARE'] : ['PREMIUM_CARE'];
@@ -18,12 +18,12 @@ async function offersFor({ area, insurance }) {
   return found.flat();
 }
 
-/** @param {import('./api.js').Message} offer */
+/** @param {Offer} offer */
 export const premiumName = ({ premium, year }) => t(`premium.${premium.replace('PREMIUM_', '')}`, { year });
 
 /** @type {import('./tasks.js').Task['work']} */
 async function work({ id, person }) {
-  const offers = await offersFor(person || {});
+  const offers = await offersFor(/** @type {Api.Person} */ (person));
   if (!offers.length) throw new Mistake('', t('premium.none'));
   const choice = choiceField({ name: 'offer', label: t('premium.which'), options: offers.map((offer, at) => ({ value: String(at),
     label: premiumName(offer), hint: offer.exactly ? t('premium.tariff', { amount: money(offer.exactly) }) : t('premium.any') })) });

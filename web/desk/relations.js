@@ -4,12 +4,11 @@ import { fen, money, t } from '../words.js';
 import { amountField, choiceField, fileField, noteField } from './fields.js';
 import { isInsured, weServe, relationField } from './tasks.js';
 
-/** @typedef {import('./api.js').Message} Message */
 /** @typedef {import('./tasks.js').Task} Task */
 
-/** @param {Message} relation */
+/** @param {Api.Relation} relation */
 const isActive = relation => relation.state === 'RELATION_STATE_ACTIVE';
-/** @param {Message} relation */
+/** @param {Api.Relation} relation */
 const isProposed = relation => relation.state === 'RELATION_STATE_PROPOSED';
 /** @type {NonNullable<Task['fits']>} */
 const givesQuota = (relation, { id }) => isActive(relation) && relation.donor === id && !relation.direct;

@@ -19,47 +19,101 @@ export const REPORT_MS = 1800_000;
 const isClerk = name => name.startsWith('staff/');
 
 /** @param {string} name An institution, a clerk or a person. */
-export const partyName = name => isInstitution(name) ? name : isClerk(name) ? staffName(name) : short(name);
+export const partyName = name => (isInstitution(name) ? name : isClerk(name) ? staffName(name) : short(name));
 
 /** @type {(month: string, name: string) => Element|string} Leads to all work of a clerk. */
-const clerkLink = (month, name) => name ? h('a.link', { href: `#/office/${month}/${name.split('/')[2]}` }, staffName(name)) : '–';
+const clerkLink = (month, name) =>
+  name ? h('a.link', { href: `#/office/${month}/${name.split('/')[2]}` }, staffName(name)) : '–';
 
 /** @param {Api.AidPart} part Only the office that was paid can. */
 const mayRecover = part => mayTake('recover') && isOurs(part.area);
 
 /** @type {(month: string, parts: Api.AidPart[]) => Element} A payment of several donors has its box in its first row. */
 function partTable(month, parts) {
-  const heads = ['risk.day', 'column.institution', 'fact.beneficiary', 'fact.donor', 'risk.kinship', 'slip.maker', 'risk.paid'];
+  const heads = [
+    'risk.day',
+    'column.institution',
+    'fact.beneficiary',
+    'fact.donor',
+    'risk.kinship',
+    'slip.maker',
+    'risk.paid',
+  ];
   const rows = parts.map((part, at) => {
     const { payment, kinship } = part;
-    const box = mayRecover(part) && payment !== parts[at - 1]?.payment &&
-      h('input', { type: 'checkbox', name: 'payment', value: payment, checked: true, 'aria-label': `${t('payment.payment')} ${payment}` });
-    const cells = [[box, h('a', { href: `#/payment/${payment}` }, part.day), part.after_death && h('span.warning', ` ${t('risk.dead')}`)],
-      part.institution, link(part.beneficiary), link(part.donor), /^KINSHIP_(?!UNSPECIFIED)/.test(kinship) ? word('kin', kinship) : '–', clerkLink(month, part.staff), money(part.amount)];
-    return h('tr', cells.map(content => h('td', content)));
+    const box =
+      mayRecover(part) &&
+      payment !== parts[at - 1]?.payment &&
+      h('input', {
+        type: 'checkbox',
+        name: 'payment',
+        value: payment,
+        checked: true,
+        'aria-label': `${t('payment.payment')} ${payment}`,
+      });
+    const cells = [
+      [
+        box,
+        h('a', { href: `#/payment/${payment}` }, part.day),
+        part.after_death && h('span.warning', ` ${t('risk.dead')}`),
+      ],
+      part.institution,
+      link(part.beneficiary),
+      link(part.donor),
+      /^KINSHIP_(?!UNSPECIFIED)/.test(kinship) ? word('kin', kinship) : '–',
+      clerkLink(month, part.staff),
+      money(part.amount),
+    ];
+    return h(
+      'tr',
+      cells.map(content => h('td', content)),
+    );
   });
-  return h('div.scroll.case', h('table.items', h('thead', h('tr', heads.map(key => h('th', t(key))))), h('tbody', rows)));
+  return h(
+    'div.scroll.case',
+    h(
+      'table.items',
+      h(
+        'thead',
+        h(
+          'tr',
+          heads.map(key => h('th', t(key))),
+        ),
+      ),
+      h('tbody', rows),
+    ),
+  );
 }
 
 /** @param {Element} table */
-const recovery = table => workForm({
-  key: 'case', title: t('risk.recover'), intro: t('risk.recover.intro'), fields: [table, fileField(), noteField()],
-  transactions({ file }) {
-    const chosen = [...table.querySelectorAll('input')].filter(box => box.checked);
-    if (!chosen.length) throw new Mistake('', t('form.unchosen', { label: t('payment.payment') }));
-    return chosen.map(box => ({ recover: { payment: box.value, file } }));
-  },
-});
+const recovery = table =>
+  workForm({
+    key: 'case',
+    title: t('risk.recover'),
+    intro: t('risk.recover.intro'),
+    fields: [table, fileField(), noteField()],
+    transactions({ file }) {
+      const chosen = [...table.querySelectorAll('input')].filter(box => box.checked);
+      if (!chosen.length) throw new Mistake('', t('form.unchosen', { label: t('payment.payment') }));
+      return chosen.map(box => ({ recover: { payment: box.value, file } }));
+    },
+  });
 
 /** @type {(month: string, ranking: string, name: string) => Promise<Element>} */
 export async function casePage(month, ranking, name) {
   /** @type {{parts: Api.AidPart[], count: number, amount: string}} */
   const { parts, count, amount } = await request(`/desk/risks/${month}/${ranking}/${name}`, {}, REPORT_MS);
   const table = partTable(month, parts);
-  const measure = isClerk(name) ? clerkLink(month, name) : measureLink('suspend', name, t(isInstitution(name) ? 'risk.suspend.institution' : 'risk.suspend.person'));
-  return h('div.listing',
-    answer(t('risk.case', { name: partyName(name), month: monthWords(month), amount: money(amount) }),
-      count > parts.length ? t('risk.cut', { shown: parts.length, count }) : t('risk.case.more')),
+  const measure = isClerk(name)
+    ? clerkLink(month, name)
+    : measureLink('suspend', name, t(isInstitution(name) ? 'risk.suspend.institution' : 'risk.suspend.person'));
+  return h(
+    'div.listing',
+    answer(
+      t('risk.case', { name: partyName(name), month: monthWords(month), amount: money(amount) }),
+      count > parts.length ? t('risk.cut', { shown: parts.length, count }) : t('risk.case.more'),
+    ),
     h('p.rare', h('a.link', { href: `#/risks/${month}` }, t('risk.back')), measure),
-    parts.some(mayRecover) ? recovery(table) : count > 0 && table);
+    parts.some(mayRecover) ? recovery(table) : count > 0 && table,
+  );
 }

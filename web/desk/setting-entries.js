@@ -57,20 +57,30 @@ export function ranges(days) {
   /** @type {(one: string, step: number) => boolean} */
   const hasNeighbour = (one, step) => days.includes(day(Date.parse(one) + step * DAY_MS));
   const ends = days.filter(one => !hasNeighbour(one, 1));
-  return days.filter(one => !hasNeighbour(one, -1)).map((first, at) => first === ends[at] ? first : `${first}~${ends[at]}`).join(t('list.comma'));
+  return days
+    .filter(one => !hasNeighbour(one, -1))
+    .map((first, at) => (first === ends[at] ? first : `${first}~${ends[at]}`))
+    .join(t('list.comma'));
 }
 
 /** @type {(name: string, text: string) => string[]} Reads days and ranges such as `2027-10-01~2027-10-07`. */
-const daysOf = (name, text) => String(plain(text)).replace(/ ?([~至]) ?/g, '$1').split(/[ ,、;]+/).filter(Boolean).flatMap(range => {
-  const [first, last = first] = range.split(/[~至]/).map(one => Date.parse(dayOf(name, one)));
-  const length = (last - first) / DAY_MS + 1;
-  if (length < 1 || length > 366) throw new Mistake(name, t('form.day'));
-  return Array.from({ length }, (_, at) => day(first + at * DAY_MS));
-});
+const daysOf = (name, text) =>
+  String(plain(text))
+    .replace(/ ?([~至]) ?/g, '$1')
+    .split(/[ ,、;]+/)
+    .filter(Boolean)
+    .flatMap(range => {
+      const [first, last = first] = range.split(/[~至]/).map(one => Date.parse(dayOf(name, one)));
+      const length = (last - first) / DAY_MS + 1;
+      if (length < 1 || length > 366) throw new Mistake(name, t('form.day'));
+      return Array.from({ length }, (_, at) => day(first + at * DAY_MS));
+    });
 
 /** @type {(name: 'holidays'|'workdays', label: string) => Entry} Adds and removes days, so that those of others stay. */
 const daysEntry = (name, label) => ({
-  name, label, hint: t('setting.days'),
+  name,
+  label,
+  hint: t('setting.days'),
   days: version => version[name] || [],
   show: version => ranges(version[name] || []) || t('setting.none'),
   text: version => ranges(version[name] || []),
@@ -91,10 +101,16 @@ function yuanOf(name, text) {
 /** @returns {Entry} */
 function tariffEntry() {
   /** @param {Version} version */
-  const text = version => version.exactly || (version.any_amount ? t('setting.unlimited') : version.not_offered ? t('setting.unoffered') : '');
+  const text = version =>
+    version.exactly ||
+    (version.any_amount ? t('setting.unlimited') : version.not_offered ? t('setting.unoffered') : '');
   return {
-    name: 'exactly', label: t('setting.tariff'), hint: t('setting.tariff.hint'), text,
-    show: version => version.exactly ? t('fact.yuan', { amount: money(version.exactly) }) : text(version) || t('setting.unset'),
+    name: 'exactly',
+    label: t('setting.tariff'),
+    hint: t('setting.tariff.hint'),
+    text,
+    show: version =>
+      version.exactly ? t('fact.yuan', { amount: money(version.exactly) }) : text(version) || t('setting.unset'),
     set(version, typed) {
       version.any_amount = typed === t('setting.unlimited') ? {} : undefined;
       version.not_offered = typed === t('setting.unoffered') ? {} : undefined;
@@ -105,10 +121,14 @@ function tariffEntry() {
 
 /** @returns {Entry} */
 const openingEntry = () => ({
-  name: 'until', label: t('setting.opening'), hint: t('setting.opening.hint'),
-  show: ({ from, until }) => !from ? t('setting.closed') : until ? moment(until) : t('setting.open'),
-  text: ({ until }) => until ? moment(until) : '',
-  set(version, text) { version.until = text ? timeOf('until', text) : undefined; },
+  name: 'until',
+  label: t('setting.opening'),
+  hint: t('setting.opening.hint'),
+  show: ({ from, until }) => (!from ? t('setting.closed') : until ? moment(until) : t('setting.open')),
+  text: ({ until }) => (until ? moment(until) : ''),
+  set(version, text) {
+    version.until = text ? timeOf('until', text) : undefined;
+  },
 });
 
 /** @type {(field: import('./api.js').Described) => Entry} A switch, an amount, a count, a duration or a time of day. */
@@ -142,7 +162,9 @@ function plainEntry(field) {
     return isClock ? Number(found[1]) * 60 + Number(found[2]) : Math.round(Number(given) * factor);
   }
   return {
-    name, text, isSwitch: form === 'bool',
+    name,
+    text,
+    isSwitch: form === 'bool',
     label: words[0].toUpperCase() + words.slice(1) + (unit && t(`setting.in.${unit}`)),
     hint: isLimit ? t(followsPolicy ? 'setting.follows.hint' : 'setting.limit') : undefined,
     show(version) {
@@ -161,7 +183,9 @@ export function entriesOf(verb) {
   if (verb === 'set_tariff') return [tariffEntry()];
   if (verb === 'set_area_open') return [openingEntry()];
   const { keys, date } = SETTINGS[verb];
-  const fields = (catalogue.get(verb)?.fields || []).filter(({ path, form }) => ![...keys, date].includes(path[0]) && form !== 'presence');
+  const fields = (catalogue.get(verb)?.fields || []).filter(
+    ({ path, form }) => ![...keys, date].includes(path[0]) && form !== 'presence',
+  );
   return fields.map(field => {
     const [name] = field.path;
     return name === 'holidays' || name === 'workdays' ? daysEntry(name, labelOf(field)) : plainEntry(field);

@@ -34,8 +34,10 @@ function rowOf(entry) {
 /** @type {(verb: string, given: string[]) => import('./tasks.js').Work} The address may have the values of its keys. */
 export function settingWork(verb, given) {
   const { keys, date } = SETTINGS[verb];
-  const present = (/** @type {string} */ name) => given[keys.indexOf(name)] || (name === 'province' && me.office.length === 2 ? me.office : undefined);
-  const naming = (catalogue.get(verb)?.fields || []).filter(({ path }) => [...keys, date].includes(path[0]))
+  const present = (/** @type {string} */ name) =>
+    given[keys.indexOf(name)] || (name === 'province' && me.office.length === 2 ? me.office : undefined);
+  const naming = (catalogue.get(verb)?.fields || [])
+    .filter(({ path }) => [...keys, date].includes(path[0]))
     .map(field => fieldFor(field, { value: present(field.path[0]), mayBeEmpty: false }));
   const groups = groupsOf(verb).map(({ title, entries }) => ({ title, rows: entries.map(rowOf) }));
   const rows = groups.flatMap(group => group.rows);
@@ -49,8 +51,8 @@ export function settingWork(verb, given) {
   /** Reads the version anew, and puts it into the fields that the user has not touched. */
   async function begin() {
     const names = named();
-    const question = asked = JSON.stringify(names);
-    const version = inForce(await versionsOf(verb, names), date && Date.parse(names[date]) || now());
+    const question = (asked = JSON.stringify(names));
+    const version = inForce(await versionsOf(verb, names), (date && Date.parse(names[date])) || now());
     for (const row of question === asked ? rows : []) {
       const text = row.entry.text(version);
       if (!isTouched(row) || controlOf(row.field).value === text) row.begun = controlOf(row.field).value = text;
@@ -60,8 +62,13 @@ export function settingWork(verb, given) {
   }
 
   return {
-    intro: t('setting.intro'), fieldOf: { EFFECTIVE_IN_PAST: date || '' },
-    fields: [...naming, ...groups.flatMap(group => [h('h3', group.title || t('setting.values')), ...group.rows.map(row => row.field)]), noteField()],
+    intro: t('setting.intro'),
+    fieldOf: { EFFECTIVE_IN_PAST: date || '' },
+    fields: [
+      ...naming,
+      ...groups.flatMap(group => [h('h3', group.title || t('setting.values')), ...group.rows.map(row => row.field)]),
+      noteField(),
+    ],
     changed() {
       markTouched();
       const names = named();
@@ -73,8 +80,11 @@ export function settingWork(verb, given) {
       const before = await begin();
       /** @type {Version} */
       const after = { ...JSON.parse(JSON.stringify(before)), ...named() };
-      rows.filter(isTouched).forEach(({ entry, field, begun }) => entry.set(after, controlOf(field).value.trim(), begun));
-      if (rows.every(({ entry }) => entry.show(before) === entry.show(after))) throw new Mistake('', t('setting.unchanged'));
+      rows
+        .filter(isTouched)
+        .forEach(({ entry, field, begun }) => entry.set(after, controlOf(field).value.trim(), begun));
+      if (rows.every(({ entry }) => entry.show(before) === entry.show(after)))
+        throw new Mistake('', t('setting.unchanged'));
       return [{ [verb]: after }];
     },
   };

@@ -11,48 +11,86 @@ import { verbOf } from './steps.js';
 /** @typedef {import('./api.js').Item} Item */
 
 /** @param {Version} version To whom and to what it applies. */
-export const scopeOf = ({ province, area: code, year, premium }) => [
-  code ? area(code) : province ? nameOf(placeOf(province)) : t('setting.everywhere'), year && t('setting.year', { year }), premium && t(`setting.${premium}`),
-].filter(Boolean).join(' ');
+export const scopeOf = ({ province, area: code, year, premium }) =>
+  [
+    code ? area(code) : province ? nameOf(placeOf(province)) : t('setting.everywhere'),
+    year && t('setting.year', { year }),
+    premium && t(`setting.${premium}`),
+  ]
+    .filter(Boolean)
+    .join(' ');
 
 /** @param {Item} item */
 function changesOf({ steps, replacement }) {
   const { before = {}, after = {} } = replacement || {};
-  return entriesOf(verbOf(steps[0])).filter(entry => entry.show(before) !== entry.show(after)).flatMap(entry => {
-    const { label, show, days } = entry;
-    if (!days) return [{ entry, label, old: show(before), fresh: show(after) }];
-    /** @type {(one: Version, other: Version) => string} */
-    const onlyIn = (one, other) => ranges(days(one).filter(date => !days(other).includes(date)));
-    return [
-      { entry, label: onlyIn(after, before), old: t('setting.ordinary'), fresh: label },
-      { entry, label: onlyIn(before, after), old: label, fresh: t('setting.ordinary') },
-    ].filter(change => change.label);
-  });
+  return entriesOf(verbOf(steps[0]))
+    .filter(entry => entry.show(before) !== entry.show(after))
+    .flatMap(entry => {
+      const { label, show, days } = entry;
+      if (!days) return [{ entry, label, old: show(before), fresh: show(after) }];
+      /** @type {(one: Version, other: Version) => string} */
+      const onlyIn = (one, other) => ranges(days(one).filter(date => !days(other).includes(date)));
+      return [
+        { entry, label: onlyIn(after, before), old: t('setting.ordinary'), fresh: label },
+        { entry, label: onlyIn(before, after), old: label, fresh: t('setting.ordinary') },
+      ].filter(change => change.label);
+    });
 }
 
 /** @param {Version} version */
-const dateOf = version => startOf(version) ? t('setting.from', { time: moment(startOf(version)) }) : t('setting.approved');
+const dateOf = version =>
+  startOf(version) ? t('setting.from', { time: moment(startOf(version)) }) : t('setting.approved');
 
 /** @type {import('./explain.js').Verb} */
 export const settingVerb = {
   title: generalVerb.title,
   subject(item) {
     const after = item.replacement?.after || {};
-    return [scopeOf(after), dateOf(after), ...changesOf(item).map(({ label, old, fresh }) => `${label} ${old} → ${fresh}`)].join(t('comma'));
+    return [
+      scopeOf(after),
+      dateOf(after),
+      ...changesOf(item).map(({ label, old, fresh }) => `${label} ${old} → ${fresh}`),
+    ].join(t('comma'));
   },
   explain(item) {
     const { before = {}, after = {}, later = [] } = item.replacement || {};
     const changes = changesOf(item);
     const warnings = changes.map(({ entry, label, fresh }) => {
-      const next = later.find((version, at) => startOf(version) !== startOf(later[at + 1] || {}) && entry.show(version) !== fresh);
-      return !!next && h('span.warning', t('setting.undone', { time: moment(startOf(next)), label, value: entry.show(next) }));
+      const next = later.find(
+        (version, at) => startOf(version) !== startOf(later[at + 1] || {}) && entry.show(version) !== fresh,
+      );
+      return (
+        !!next &&
+        h('span.warning', t('setting.undone', { time: moment(startOf(next)), label, value: entry.show(next) }))
+      );
     });
     const heads = ['setting.entry', 'setting.old', 'setting.new'];
     return {
-      will: [t(changes.length ? 'setting.will' : 'setting.unchanged'), startOf(after) > 0 && startOf(after) === startOf(before) && t('setting.same'), ...warnings],
-      facts: [[t('setting.scope'), scopeOf(after)], [t('setting.date'), h('b', dateOf(after))]],
-      details: changes.length > 0 && h('table.changes', h('thead', h('tr', heads.map(key => h('th', t(key))))),
-        h('tbody', changes.map(({ label, old, fresh }) => h('tr', h('td', label), h('td', old), h('td', h('b', fresh)))))),
+      will: [
+        t(changes.length ? 'setting.will' : 'setting.unchanged'),
+        startOf(after) > 0 && startOf(after) === startOf(before) && t('setting.same'),
+        ...warnings,
+      ],
+      facts: [
+        [t('setting.scope'), scopeOf(after)],
+        [t('setting.date'), h('b', dateOf(after))],
+      ],
+      details:
+        changes.length > 0 &&
+        h(
+          'table.changes',
+          h(
+            'thead',
+            h(
+              'tr',
+              heads.map(key => h('th', t(key))),
+            ),
+          ),
+          h(
+            'tbody',
+            changes.map(({ label, old, fresh }) => h('tr', h('td', label), h('td', old), h('td', h('b', fresh)))),
+          ),
+        ),
       back: { href: `#/settings/${after.area || after.province || ''}`, label: t('page.settings') },
     };
   },

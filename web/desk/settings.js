@@ -18,7 +18,12 @@ import { scopeOf } from './setting-words.js';
 function rowOf({ label, show }, versions) {
   const times = [now(), ...new Set(versions.map(startOf).filter(time => time > now()))];
   const values = times.map(time => show(inForce(versions, time)));
-  const scheduled = times.map((time, at) => at > 0 && values[at] !== values[at - 1] && h('p.scheduled', t('setting.scheduled', { time: moment(time), value: values[at] })));
+  const scheduled = times.map(
+    (time, at) =>
+      at > 0 &&
+      values[at] !== values[at - 1] &&
+      h('p.scheduled', t('setting.scheduled', { time: moment(time), value: values[at] })),
+  );
   return h('tr', h('th', { scope: 'row' }, label), h('td', values[0], scheduled));
 }
 
@@ -27,9 +32,28 @@ async function cardsOf(verb, keys, title = t(`setting.${verb}`)) {
   const versions = await versionsOf(verb, keys);
   const address = SETTINGS[verb].keys.map(key => `/${keys[/** @type {keyof Version} */ (key)]}`).join('');
   const mayEdit = catalogue.get(verb)?.is_offered && worksAs('counter', 'finance');
-  return groupsOf(verb).map(group => h('div.setting',
-    h('header', h('h3', group.title || title), mayEdit && h('a.link', { href: `#/other/${verb}${address}`, 'aria-label': `${t('setting.edit')} ${group.title || title}` }, t('setting.edit'))),
-    h('table', h('tbody', group.entries.map(entry => rowOf(entry, versions))))));
+  return groupsOf(verb).map(group =>
+    h(
+      'div.setting',
+      h(
+        'header',
+        h('h3', group.title || title),
+        mayEdit &&
+          h(
+            'a.link',
+            { href: `#/other/${verb}${address}`, 'aria-label': `${t('setting.edit')} ${group.title || title}` },
+            t('setting.edit'),
+          ),
+      ),
+      h(
+        'table',
+        h(
+          'tbody',
+          group.entries.map(entry => rowOf(entry, versions)),
+        ),
+      ),
+    ),
+  );
 }
 
 /** @type {(title: string, cards: Promise<Element[]>[]) => Promise<Element>} */
@@ -40,19 +64,52 @@ async function areaPart(code, years) {
   const found = (await find(`/v1/areas/${code}`))?.area;
   if (!found) return h('section', h('h2', area(code)), h('p', t('setting.unregistered')));
   const premiums = /** @type {const} */ (['PREMIUM_RESIDENT', 'PREMIUM_CARE']);
-  const tariffs = premiums.flatMap(premium => years.map(year => cardsOf('set_tariff', { area: code, premium, year }, `${t('setting.year', { year })} ${t(`setting.${premium}`)}`)));
-  const shown = await part(area(code), [cardsOf('set_area_terms', { area: code }), cardsOf('set_area_open', { area: code }), ...tariffs]);
-  if (found.pool) shown.firstElementChild?.after(h('p.pending', h('a', { href: `#/settings/${found.pool}` }, t('setting.merged', { month: found.merged_from, pool: found.pool }))));
+  const tariffs = premiums.flatMap(premium =>
+    years.map(year =>
+      cardsOf('set_tariff', { area: code, premium, year }, `${t('setting.year', { year })} ${t(`setting.${premium}`)}`),
+    ),
+  );
+  const shown = await part(area(code), [
+    cardsOf('set_area_terms', { area: code }),
+    cardsOf('set_area_open', { area: code }),
+    ...tariffs,
+  ]);
+  if (found.pool)
+    shown.firstElementChild?.after(
+      h(
+        'p.pending',
+        h(
+          'a',
+          { href: `#/settings/${found.pool}` },
+          t('setting.merged', { month: found.merged_from, pool: found.pool }),
+        ),
+      ),
+    );
   return shown;
 }
 
 /** @param {string} code Lets the national office choose a province, and both an area. */
 function choice(code) {
-  const provinces = places.filter(place => ['national', place.code].includes(me.office)).map(place => ({ value: place.code, label: nameOf(place) }));
-  const own = [...areas.keys()].filter(one => code && one.startsWith(code.slice(0, 2))).map(value => ({ value, label: area(value) }));
-  return provinces.length > 0 && h('div.place', plainForm({ key: 'place',
-    fields: [selectField({ name: 'place', label: t('setting.place'), value: code, options: [...own, ...provinces] })],
-    end: h('p.buttons', h('button', t('go.look'))), submit: ({ place }) => go(`#/settings/${place}`) }));
+  const provinces = places
+    .filter(place => ['national', place.code].includes(me.office))
+    .map(place => ({ value: place.code, label: nameOf(place) }));
+  const own = [...areas.keys()]
+    .filter(one => code && one.startsWith(code.slice(0, 2)))
+    .map(value => ({ value, label: area(value) }));
+  return (
+    provinces.length > 0 &&
+    h(
+      'div.place',
+      plainForm({
+        key: 'place',
+        fields: [
+          selectField({ name: 'place', label: t('setting.place'), value: code, options: [...own, ...provinces] }),
+        ],
+        end: h('p.buttons', h('button', t('go.look'))),
+        submit: ({ place }) => go(`#/settings/${place}`),
+      }),
+    )
+  );
 }
 
 /** @type {import('../frame.js').Page} The address may have a province or an area. */
@@ -62,9 +119,16 @@ export async function settingsPage([given = '']) {
   const years = [0, 1].map(ahead => Number(day(now()).slice(0, 4)) + ahead);
   const parts = await Promise.all([
     code.length === 6 && areaPart(code, years),
-    !!province && part(scopeOf({ province }), [cardsOf('set_province_terms', { province }), cardsOf('set_account_keeping', { province })]),
+    !!province &&
+      part(scopeOf({ province }), [
+        cardsOf('set_province_terms', { province }),
+        cardsOf('set_account_keeping', { province }),
+      ]),
     part(t('setting.set_policy'), [cardsOf('set_policy', {})]),
-    part(t('setting.set_calendar'), years.map(year => cardsOf('set_calendar', { year }, t('setting.year', { year })))),
+    part(
+      t('setting.set_calendar'),
+      years.map(year => cardsOf('set_calendar', { year }, t('setting.year', { year }))),
+    ),
   ]);
   return h('div.listing', answer(t('setting.title'), t('setting.more')), choice(code), parts);
 }

@@ -1,14 +1,14 @@
 // Reads the steps of an item.
 
-/** @typedef {import('./api.js').Message} Message */
 /** @typedef {import('./api.js').Step} Step */
 
 /** @param {Step} step Its verb, such as `set_quota`. */
 export const verbOf = step => Object.keys(step.transaction).find(key => key !== 'caller' && key !== 'request_id') || '';
 
-/** @type {(step: Step) => Message} The fields of its verb. */
-export const fieldsOf = step => step.transaction[verbOf(step)];
+/** @typedef {Api.AnyOf<Api.Transaction[keyof Api.Transaction]>} Fields */
+/** @type {(step: Step) => Fields} The fields of its verb. */
+export const fieldsOf = step => Object(step.transaction)[verbOf(step)];
 
-/** @type {(step: Step, kind: string) => Message[]} Its events of a kind: those of the result, or else of the forecast. */
+/** @type {<Kind extends keyof Api.Event>(step: Step, kind: Kind) => Api.Event[Kind][]} Its events of a kind: those of the result, or else of the forecast. */
 export const eventsOf = (step, kind) =>
-  /** @type {Message[]} */ ((step.result || step.forecast)?.events || []).map(event => event[kind]).filter(Boolean);
+  ((step.result || step.forecast)?.events || []).map(event => event[kind]).filter(Boolean);

@@ -5,14 +5,13 @@ import { me } from './api.js';
 import { cardField, maskOf } from './card.js';
 import { choiceField, Mistake } from './fields.js';
 
-/** @typedef {import('./api.js').Message} Message */
-/** @typedef {{id: string, person: ?Message, relations: Message[]}} Subject `person` is null if the ledger shows none. */
+/** @typedef {{id: string, person: ?Api.Person, relations: Api.Relation[]}} Subject `person` is null if the ledger shows none. */
 /** @typedef {Omit<import('./work.js').Work, 'key'|'title'>} Work */
 /**
  * Something that a clerk does for a person. Its name is the text `task.NAME`.
  * @typedef {Object} Task
  * @property {(subject: Subject) => boolean} applies
- * @property {(relation: Message, subject: Subject) => boolean} [fits] The relations that it is for, if it needs one.
+ * @property {(relation: Api.Relation, subject: Subject) => boolean} [fits] The relations that it is for, if it needs one.
  * @property {(subject: Subject, chosen?: string) => Work | Promise<Work>} work The subject has only the fitting relations.
  * @property {boolean} [isRare] Its button stands back.
  */
@@ -23,7 +22,7 @@ export const served = { person: '' };
 /** @param {string} [area] True if the clerk's office acts for it. */
 export const isOurs = (area = '') => area.startsWith(me.office);
 
-/** @param {Message | null} [record] A person or an account. A city goes on serving it after a merger. */
+/** @param {{area?: string, office?: string} | null} [record] A person or an account. A city goes on serving it after a merger. */
 export const weServe = record => isOurs(record?.area) || isOurs(record?.office);
 
 /** @param {Subject} subject */
@@ -32,10 +31,10 @@ export const isDead = ({ person }) => person?.status === 'INSURANCE_STATUS_DECEA
 /** @param {Subject} subject True for a living person whom the clerk's office insures. */
 export const isInsured = subject => weServe(subject.person) && !isDead(subject);
 
-/** @type {(relation: Message, person: string) => string} */
+/** @type {(relation: Api.Relation, person: string) => string} */
 const otherParty = ({ donor, beneficiary }, person) => donor === person ? beneficiary : donor;
 
-/** @type {(relation: Message, person: string) => import('./fields.js').Option} */
+/** @type {(relation: Api.Relation, person: string) => import('./fields.js').Option} */
 function relationOption(relation, person) {
   const gives = relation.donor === person, other = otherParty(relation, person);
   const title = gives ? t('overview.to', { kin: word('kin', relation.kinship) }) : t('overview.from', { kin: donorOf(relation) });

@@ -8,7 +8,6 @@ import { forget, plainForm } from './form.js';
 import { order } from './orders.js';
 import { reasonOf, refusalWords } from './refusals.js';
 
-/** @typedef {import('./api.js').Message} Message */
 /** @typedef {import('./form.js').Values} Values */
 /**
  * @typedef {Object} Work
@@ -16,10 +15,10 @@ import { reasonOf, refusalWords } from './refusals.js';
  * @property {string} title
  * @property {string} [intro]
  * @property {import('./form.js').Form['fields']} fields
- * @property {(values: Values) => Message[] | Promise<Message[]>} transactions The value `note` becomes the item's note.
+ * @property {(values: Values) => Api.Sent<Api.Transaction>[] | Promise<Api.Sent<Api.Transaction>[]>} transactions The value `note` becomes the item's note.
  * @property {(values: Values) => Record<string, string>} [references] The bank's, by the payees' provinces.
  * @property {Record<string, string>} [fieldOf] The field that a refusal concerns, by its reason.
- * @property {(forecast: Message, values: Values) => Mistake|undefined} [refused] For refusals that need more than that.
+ * @property {(forecast: Api.Result, values: Values) => Mistake|undefined} [refused] For refusals that need more than that.
  * @property {import('./form.js').Form['changed']} [changed]
  * @property {() => void} [close] Gives the form a button to cancel it. Escape does the same.
  */
@@ -28,7 +27,7 @@ import { reasonOf, refusalWords } from './refusals.js';
 async function check(work, values) {
   const item = await draft({ transactions: await work.transactions(values), note: values.note, references: work.references?.(values) });
   if (item.may.includes('send')) return item;
-  const forecast = item.steps.map(step => step.forecast).find(one => one && one.outcome !== 'OUTCOME_DONE') || {};
+  const forecast = item.steps.map(step => step.forecast).find(one => one && one.outcome !== 'OUTCOME_DONE') || /** @type {Api.Result} */ ({});
   throw work.refused?.(forecast, values) || new Mistake(work.fieldOf?.[reasonOf(forecast)] || '', refusalWords(forecast));
 }
 

@@ -118,13 +118,13 @@ export class Clerk {
     assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${name} is too wide`);
     if (!await page.evaluate(() => 'axe' in window)) await page.evaluate(axe.source);
     // Only the colours differ between the themes, and they are the same in both languages.
-    for (const [theme, options] of [...lang === 'zh' ? [['dark', { runOnly: ['color-contrast'] }]] : [], ['light', {}]]) {
+    for (const [theme, options] of [...lang === 'zh' ? [['dark', { runOnly: ['color-contrast'] }]] : [], ['light', { rules: { 'label-content-name-mismatch': { enabled: true } } }]]) {
       const { violations } = await page.evaluate((/** @type {any} */ given) => {
         document.documentElement.dataset.theme = given.theme;
         return /** @type {any} */ (window).axe.run({ ...given.options, resultTypes: ['violations'] });
       }, { theme, options });
-      for (const { impact, nodes: [first] } of violations) {
-        if (['serious', 'critical'].includes(impact)) this.wrong.push(`${name}, ${lang}, ${theme}: ${first.html} ${first.failureSummary}`);
+      for (const { nodes: [first] } of violations) {
+        this.wrong.push(`${name}, ${lang}, ${theme}: ${first.html} ${first.failureSummary}`);
       }
     }
     if (PICTURES) await page.screenshot({ path: `${PICTURES}/${name}-${lang}.png`, fullPage: true });
@@ -143,7 +143,7 @@ export class Clerk {
     }
   }
 
-  /** Fails if axe has found something serious, a script has failed, or the page has asked another host. Refusals are answers. */
+  /** Fails if axe has found anything, a script has failed, or the page has asked another host. Refusals are answers. */
   async close() {
     await this.closeWindow();
     assert.deepEqual(this.wrong.filter(line => !line.startsWith('Failed to load resource')), []);
@@ -156,7 +156,7 @@ export class Clerk {
  * @param {object} options Those of `open`.
  */
 export async function openDesk(site, options) {
-  const clerk = new Clerk(await open(site, { ignoreHTTPSErrors: true, ...options }));
+  const clerk = new Clerk(await open(site, { ignoreHTTPSErrors: true, viewport: { width: 1366, height: 768 }, ...options }));
   await clerk.page.goto(site);
   await clerk.sees(/./);
   return clerk;

@@ -366,7 +366,8 @@ test('a death waits in the inbox, where a note stays text, and where another sit
     await approver.inspectBoth('inbox');
     await approver.press('登记死亡');
     await approver.sees('登记死亡：待复核');
-    assert.match(await approver.text('.exactly'), new RegExp(`register_death[^]*${ids.mother}[^]*date_death[^]*SW-7`));
+    assert.match(await approver.text('.preview'), new RegExp(`${ids.mother}[^]*SW-7`));
+    assert.doesNotMatch(await approver.text('main'), /register_death/);
     assert.ok((await approver.text('aside')).includes(MARKUP));
     assert.equal(await approver.page.locator('main img').count(), 0);
     await approver.inspectBoth('item-review');

@@ -219,6 +219,7 @@ test('a month with more lines than an item takes is confirmed in parts, each wit
 test('a disputed line is left out of the waiting confirmation', async () => {
   const { finance, approver } = jiangsu;
   await look(finance);
+  await finance.page.locator('.payees', { hasText: '向定点医药机构拨付 200.50' }).waitFor();
   await follow(finance, '全部确认', '全部清算项');
   assert.match(await finance.answer(), /4 项[^]*不能撤销[^]*应付河南\s+2\s+950\.00\s+应收河南\s+1\s+120\.50\s+江苏省内\s+1\s+80\.00/);
   await finance.inspectBoth('month-confirm', () => finance.answer());

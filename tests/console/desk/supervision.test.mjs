@@ -11,7 +11,9 @@ import { openOffices, STAFF } from './office.mjs';
 
 const PHARMACY = 'P41010000001', AREA = '410100', OWNER = '11010519491231002X', MASK = /110\*{11}002X/;
 const stranger = randomUUID();
-let owner = '', relation = '', payment = '', gift = '';
+let owner = '', relation = '', gift = '';
+/** @type {string[]} */
+let payments = [];
 
 /** @type {(clerk: Clerk, path: string, body: object) => Promise<any>} The request of a page. */
 const post = (clerk, path, body) => clerk.page.evaluate(async (/** @type {any} */ given) => (await fetch(given.path, { method: 'POST',
@@ -30,6 +32,9 @@ async function finish(maker, checker, name, will) {
   await maker.sees('待复核');
   await checker.visit(new URL(maker.page.url()).hash.slice(2));
   assert.match(await checker.text('.preview'), will);
+  await checker.inspect(`${name}-approval`);
+  const { y, height } = await checker.page.getByRole('button', { name: '复核通过' }).boundingBox();
+  assert.ok(y + height < 768, `the approval of ${name} needs scrolling`);
   await checker.press('复核通过');
   await checker.sees('已办理');
 }
@@ -54,15 +59,20 @@ before(async () => {
     relation = `${steps[0].result.index}-0`;
   }
   gift = (await send(clerk, { set_quota: { relation, amount: '50000.00' } })).id;
-  [payment] = submit({ caller: { institution: PHARMACY }, settle: { beneficiary: stranger, institution: PHARMACY, amount: '50000.00' } });
+  payments = submit(...['30000.00', '19900.00', '100.00'].map(amount =>
+    ({ caller: { institution: PHARMACY }, settle: { beneficiary: stranger, institution: PHARMACY, amount } })));
   await clerk.close();
 });
 
 test('a supervisor finds the case, its clerk and all her work', async () => {
   const supervisor = await signIn('guo.wei');
   await supervisor.visit('risks');
-  assert.match(await supervisor.text('.case'), /13.名配偶.*50,000\.00.*P41010000001.*liu\.yang/s);
+  assert.match(await supervisor.text('.cards'), /P41010000001\s+50,000\.00\s+0\.00.*liu\.yang/s);
   await supervisor.inspectBoth('risks');
+  await supervisor.press('河南郑州 liu.yang');
+  await supervisor.sees(/liu\.yang：/);
+  assert.match(await supervisor.text('.case'), /P41010000001.*配偶.*30,000\.00/s);
+  await supervisor.inspectBoth('case');
   await supervisor.press('河南郑州 liu.yang');
   await supervisor.sees('业务台账');
   assert.equal(await supervisor.page.locator('.items tbody tr').count(), 14);
@@ -86,13 +96,15 @@ test('the auditor of another city sees none of it', async () => {
   const auditor = await signIn('qian.yu');
   assert.match(await auditor.text('main'), /没有符合条件的业务/);
   await auditor.visit('risks');
-  await auditor.sees(/：0.条风险线索/);
+  await auditor.sees(/共济支付 0\.00/);
   await auditor.close();
 });
 
-test('he suspends the pharmacy, and recovers the payment', async () => {
+test('he suspends the pharmacy, and recovers the payments of its case in one item', async () => {
   const supervisor = await signIn('guo.wei'), colleague = await signIn('gao.jun');
   await supervisor.visit('risks');
+  await supervisor.press(PHARMACY);
+  await supervisor.sees(PHARMACY);
   await supervisor.press('暂停该机构');
   await supervisor.sees('其他业务');
   await supervisor.choose('虚假结算', '虚假结算');
@@ -101,39 +113,47 @@ test('he suspends the pharmacy, and recovers the payment', async () => {
   assert.equal(query('institution', PHARMACY).institution.suspension.file, 'JC-1');
 
   await supervisor.visit('risks');
-  await supervisor.press('追回付款');
-  await supervisor.sees('其他业务');
+  await supervisor.press(PHARMACY);
+  await supervisor.page.locator(`[value="${payments[2]}"]`).uncheck();
   await supervisor.fill('案号', 'JC-1');
-  await finish(supervisor, colleague, 'recover', /追回 50,000\.00/);
-  assert.equal(query('payment', payment).payment.refunded, '50000.00');
-  assert.equal(query('relation', relation).relation.unused, '50000.00');
+  await finish(supervisor, colleague, 'recover', /追回 49,900\.00/);
+  assert.deepEqual(payments.map(payment => query('payment', payment).payment.refunded), ['30000.00', '19900.00', '0.00']);
+  assert.equal(query('relation', relation).relation.unused, '0.00');
   await Promise.all([supervisor.close(), colleague.close()]);
 });
 
-test('the nation opens an area, and sets a tariff, the holidays and the policy', async () => {
+test('the nation opens an area, and changes single values of its settings', async () => {
   const maker = await signIn('he.ping'), checker = await signIn('lin.tao');
   const tomorrow = dayAt(Date.now() + 2 * 86_400_000), year = String(Number(tomorrow.slice(0, 4)) + 1);
   await maker.visit('other');
   await maker.inspectBoth('other');
   /** @type {Array<[string, Record<string, string>, RegExp]>} */
   const work = [
-    ['登记统筹区', { area: '４１９９００' }, /419900/],
-    ['开通统筹区', { area: '419900', from: `${tomorrow} 9:00` }, /09:00:00/],
-    ['设置缴费标准', { area: '419900', premium: 'PREMIUM_RESIDENT', year, effective: tomorrow, exactly: '400' }, /400\.00/],
-    ['设置工作日历', { year, holidays: `${year}-10-01～${year}-10-03，${year}年1月1日` }, /01-01、.*10-01、.*10-02、.*10-03/],
-    ['设置政策参数', { effective: tomorrow, 'policy.raise_max': '2000' }, /2,000\.00/],
+    ['register_area', { area: '４１９９００' }, /419900/],
+    ['set_area_open', { area: '419900', from: `${tomorrow} 9:00` }, /09:00.起.*未开通\s+长期开通/s],
+    ['set_tariff', { area: '419900', premium: 'PREMIUM_RESIDENT', year, effective: tomorrow, exactly: '400' }, /未设置\s+400\.00/],
+    ['set_calendar', { year, holidays: `${year}-10-01～${year}-10-03` }, /10-01~.*10-03\s+普通日期\s+节假日/],
+    [`set_calendar/${year}`, { holidays: `${year}-10-01~${year}-10-03，${year}年1月1日` }, /新值\s+\d+-01-01\s+普通日期/],
+    ['set_policy', { effective: `${year}-03-01`, 'policy.raise_max': '2000' }, /新值\s+单次额度上限（元）\s+不限\s+2,000\.00/],
+    ['set_policy', { 'policy.own_account_first': 'false', effective: `${year}-04-01` }, /新值\s+先用个人账户\s+是\s+否/],
+    ['set_policy', { effective: tomorrow, 'policy.hold_ms': '45' }, /已排定的版本将在.*03-01.*30\s+45/s],
   ];
-  for (const [title, fields, will] of work) {
-    await maker.visit('other');
-    await maker.press(title);
+  for (const [address, fields, will] of work) {
+    await maker.visit(`other/${address}`);
+    // The form has begun with a version.
+    if (/policy|\//.test(address)) await maker.page.waitForFunction(() => [...document.querySelectorAll('input')].filter(one => one.value).length > 1);
     for (const [name, value] of Object.entries(fields)) {
-      await maker.page.locator(`[name="${name}"]`)[name === 'premium' ? 'selectOption' : 'fill'](value);
+      await maker.page.locator(`[name="${name}"]`)[/premium|first/.test(name) ? 'selectOption' : 'fill'](value);
     }
-    await finish(maker, checker, new URL(maker.page.url()).hash.split('/')[2], will);
+    await finish(maker, checker, address.split('/')[0], will);
   }
-  const { policy, versions } = query('policy');
-  assert.deepEqual(versions[versions.length - 1].policy, { ...policy, raise_max: '2000.00' });
+  const { policy, versions } = query('policy'), capped = { ...policy, raise_max: '2000.00' };
+  assert.deepEqual(versions.slice(-3).map((/** @type {Api.PolicyVersion} */ version) => version.policy),
+    [{ ...policy, hold_ms: '2700000' }, capped, { ...capped, own_account_first: false }]);
   assert.equal(query('calendar', year).calendar.holidays.length, 4);
+  await maker.visit('settings/419900');
+  assert.match(await maker.text('main'), /400\.00.*单次额度上限（元）\s+不限\s+\d+-03-01.起：2,000\.00/s);
+  await maker.inspectBoth('settings');
   await Promise.all([maker.close(), checker.close()]);
 });
 
