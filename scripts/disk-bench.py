@@ -110,7 +110,7 @@ class Ledger:
     async def submit(self, transactions: list[Json]) -> list[Json]:
         results: list[Json] = (await self.post("transactions:batch", {"transactions": transactions}))["results"]
         for result in results:
-            if result.get("outcome") != "OUTCOME_DONE":
+            if result.get("outcome") not in ("OUTCOME_DONE", "OUTCOME_PENDING"):
                 raise RuntimeError(f"a transaction has failed: {result}")
         return results
 
@@ -129,7 +129,7 @@ class Ledger:
             check_aided(result)
 
     async def dry_run(self) -> None:
-        check_aided(await self.post("transactions:forecast", self.bill()))
+        check_aided((await self.post("transactions:forecast", self.bill()))["result"])
 
     async def check_donors(self) -> None:
         is_known = random.random() < 0.1
@@ -158,7 +158,7 @@ async def start_scheme(ledger: Ledger) -> None:
         await ledger.send(nation, "set_account_keeping", [{"province": area[:2], "effective": soon, "outside": True}])
     hospital = {"kind": "INSTITUTION_KIND_HOSPITAL", "area": RECEIVING, "wallet_open": True}
     await ledger.send(
-        {"agency": RECEIVING}, "register_institution", [hospital | {"institution": code} for code in HOSPITALS]
+        {"province": RECEIVING[:2]}, "register_institution", [hospital | {"institution": code} for code in HOSPITALS]
     )
     ledger.advance(3)
 

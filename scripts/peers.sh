@@ -48,12 +48,12 @@ batch_throughput() {
     "$TIGERBEETLE" start $addresses --cache-grid=512MiB "$file" &
     processes+=($!)
   done >"$folder/tigerbeetle.log" 2>&1
-  theirs=$("$TIGERBEETLE" benchmark $addresses --clients=8 --transfer-batch-count=8189 --transfer-count=2000000 2>&1 |
+  theirs=$("$TIGERBEETLE" benchmark $addresses --clients="$1" --transfer-batch-count=8189 --transfer-count=2000000 2>&1 |
     awk '/^load accepted/ { print $4 }')
   kill "${processes[@]}"
   wait "${processes[@]}" || true
   rm "$folder"/*.tigerbeetle
-  echo "transactions a second, largest batches: gongji $ours, TigerBeetle $theirs"
+  echo "transactions a second, largest batches: gongji $ours, TigerBeetle $theirs with --clients=$1"
 }
 
 # Prints the milliseconds from a signal until a write succeeds. Each attempt has a quarter of a second.
@@ -97,7 +97,7 @@ start_postgres
 for _ in $(seq "${1:-3}"); do
   throughput 1
   throughput 128
-  [ -z "${TIGERBEETLE:-}" ] || batch_throughput
+  [ -z "${TIGERBEETLE:-}" ] || for clients in 1 8; do batch_throughput $clients; done
   echo "failover after a crash, ms: gongji $(gongji_failover KILL), etcd $(etcd_failover KILL)"
   echo "failover from a frozen leader, ms: gongji $(gongji_failover STOP), etcd $(etcd_failover STOP)"
 done

@@ -108,7 +108,7 @@ pub fn check_note(note: Option<String>) -> Result<Option<String>> {
 fn check_transaction(maker: &Clerk, json: &Value) -> Result<Checked> {
     let fields: Vec<&Value> = json.as_object().into_iter().flat_map(|object| object.values()).collect();
     let [verb] = fields[..] else {
-        let text = || tr!("a transaction has one verb, and neither a caller nor a request id");
+        let text = || tr!("a transaction has one type, and neither a caller nor a request id");
         return Err(Error::bad_request("MALFORMED", text).at("transactions"));
     };
     identity_number::refuse_in_fields(verb, "")?;

@@ -53,6 +53,7 @@ THEIRS = [
     )
 ]
 JAVAC = ["javac", *(f"-J{flag}" for flag in QUICK), "-proc:none", "-d", "classes"]
+LINT = ["-Xlint:all,-options,-path,-classfile", "-Werror"]
 HOSPITAL, PATIENT = "H41010000001", "6f9619ff-8b86-4011-b42d-00c04fc96400"
 NODES, RESTORED = [11000001, 32000001, 41000001, 44000001, 65000001], 11000002
 BILLS = 60
@@ -215,7 +216,8 @@ def build() -> None:
     shutil.copyfile("/usr/bin/protoc", protoc)
 
     with contextlib.chdir(ROOT):
-        said = shell(example("mvn "), MAVEN_OPTS=" ".join([*QUICK, f"-Duser.home={home}"]))
+        options = [*QUICK, f"-Duser.home={home}", "-Dmaven.compiler.failOnWarning=true"]
+        said = shell(example("mvn "), MAVEN_OPTS=" ".join(options))
     tests = re.findall(r"Tests run: (\d+),", said)
     assert tests and int(tests[-1]) > 0, said
     group, artifact, version = (part.text for part in ElementTree.fromstring(example("<dependency>")))
@@ -491,7 +493,7 @@ def main() -> None:
             build()
         check_pages()
         programs = [HERE / f"{name}.java" for name in ("Scenes", "Device", "Persons", "Verbs", "Crashes")]
-        run(*JAVAC, "--release", "8", "-cp", JAR, *LIBRARY.glob("examples/*.java"), *programs)
+        run(*JAVAC, *LINT, "--release", "8", "-cp", JAR, *LIBRARY.glob("examples/*.java"), *programs)
         check_jar(java)
         try:
             nodes = form()

@@ -54,8 +54,9 @@ in_manual() { # beginning: prints the command that begins so
 }
 at() ( # office, command: runs it in the folder of that office, with its SSH key
   cd "$1"
-  [ "$1" != 41 ] || PATH=$packages/ansible-2.14/bin:$PATH
-  ANSIBLE_PRIVATE_KEY_FILE=$PWD/ssh-key ANSIBLE_SSH_CONTROL_PATH_DIR=$PWD/ssh eval "${*:2}"
+  path=$PATH
+  [ "$1" != 41 ] || path=$packages/ansible-2.14/bin:$PATH
+  PATH=$path ANSIBLE_PRIVATE_KEY_FILE=$PWD/ssh-key ANSIBLE_SSH_CONTROL_PATH_DIR=$PWD/ssh eval "${*:2}"
 )
 attempt() { # office, beginning of a command of the manual, further flags
   local command

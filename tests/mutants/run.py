@@ -29,6 +29,8 @@ PROGRAMS = {
     "state": (["test", "--no-run", "--package", "state", "--package", "gongji", "--lib"], "state"),
     # With the tests of its commands, cargo builds the program `gongji` too.
     "system": (["test", "--no-run", "--workspace", "--test", "system", "--test", "commands"], "system"),
+    "commands": (["test", "--no-run", "--workspace", "--test", "commands"], "commands"),
+    "bridge": (["test", "--no-run", "--workspace", "--test", "bridge"], "bridge"),
     "in_process": (["test", "--no-run", "--workspace", "--test", "in_process"], "in_process"),
 }
 # The most seeds in which the simulation must find a bug.

@@ -1,7 +1,8 @@
-//! Runs the commands of `docs/backup.md`, word for word. They
+//! Runs the commands of `docs/backup.md` and of the procedures in `docs/operation.md`, word for word. They
 //! must lose no acknowledged payment.
 
 mod panic;
+mod runbook;
 
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -13,7 +14,11 @@ use testbed::server::{self, Server};
 use tests::harness::{run, wait_for};
 use tests::program::{self, CommandOutput};
 
-const PAGE: &str = include_str!("../../docs/backup.md");
+const PAGE: &str = concat!(
+    include_str!("../../docs/backup.md"),
+    include_str!("../../docs/operation.md"),
+    include_str!("../../docs/certificates.md")
+);
 const PERSON: &str = "6f9619ff-8b86-4011-b42d-00c04fc964ff";
 /// Two equal lines are two transactions.
 const CREDITS: &str = r#"{"caller":{"agency":"320500"},"credit_account":{"person":"PERSON","amount":"7.00","period":"2026-12"}}
@@ -55,7 +60,7 @@ impl Machines {
         node::trust::issue::for_this_machine(&folder.path().join("certs"), &ids.collect::<Vec<u64>>(), &[])
             .expect("certificates");
         // Outgoing connections use 127.0.0.1, so these ports stay free.
-        let network = format!("127.{}.", 16 + std::process::id() % 100 * 2 + test);
+        let network = format!("127.{}.", 16 + std::process::id() % 70 * 3 + test);
         Machines { folder, network, nodes: BTreeMap::new(), entry: 0 }
     }
 
@@ -76,6 +81,7 @@ impl Machines {
     fn localise(&self, machine: &str, text: &str) -> String {
         let root = self.folder.path().display().to_string();
         let own = format!("{root}/{machine}/var");
+        let text = text.replace("/etc/gongji/certs", &format!("{root}/certs/{}000001", &machine[5..7]));
         text.replace("/var", &own).replace("/srv", &format!("{root}/srv")).replace("10.0.", &self.network)
     }
 
@@ -90,6 +96,7 @@ impl Machines {
         let folder = program.parent().expect("the program lies in a folder").display();
         let path = std::env::var("PATH").unwrap_or_default();
         command.args(["-c", &line]).env("PATH", format!("{folder}:{path}"));
+        command.current_dir(self.folder.path());
         // Nodes use their own certificate, other commands that of the client.
         let certs = self.folder.path().join("certs");
         let node = line.split_once("gongji start").and_then(|(_, words)| words.split_once("--node "));

@@ -50,7 +50,7 @@ pub enum BackupCommand {
         /// An existing folder, where the file is named by cluster and log index, or a new file: NAME.backup
         #[arg(long, value_name = "DIR|FILE")]
         out: PathBuf,
-        /// Saves only what has changed since the newest whole backup in the folder
+        /// Saves only what has changed since the newest full backup in the folder
         #[arg(long)]
         changes: bool,
     },

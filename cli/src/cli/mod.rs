@@ -114,7 +114,7 @@ enum Command {
     Ledger(export::LedgerCommand),
     /// Recalculates every sum of the ledger from a node's records, and reports wrong ones
     Audit(audit::AuditArgs),
-    /// Prints the administration log of a node, and checks that nobody has changed it
+    /// Prints the audit log of a node, and checks that nobody has changed it
     Trail(trail::TrailArgs),
     /// Gathers the facts about an incident
     #[command(subcommand)]

@@ -87,7 +87,7 @@ pub fn recover(args: &Recover) -> Result<Exit, CliError> {
         };
         return Err(CliError::usage(message)
             .because(better)
-            .because(tr!("give all data directories that are left: the newest log counts, and each mends the damage of the others"))
+            .because(tr!("give all data directories that are left: the newest log counts, and each repairs the damage of the others"))
             .next(tr!("the same command with --accept-loss")));
     };
     show::line(tr!("recovered the ledger up to log index {}", new_cluster.index));

@@ -27,7 +27,7 @@ use v1::Reason;
 
 /// Arguments of `send`. The help lists them after the fields of the verb.
 #[derive(Debug, clap::Args)]
-#[command(after_help = AFTER_HELP, next_display_order = 100, subcommand_value_name = "VERB")]
+#[command(after_help = AFTER_HELP, next_display_order = 100, subcommand_value_name = "TYPE")]
 pub struct SendArgs {
     #[command(subcommand)]
     call: Call,
@@ -54,7 +54,7 @@ pub struct SendArgs {
 const AFTER_HELP: &str = "\
 Each run is a new transaction. If its outcome is unknown, the command prints the line that asks again without doing it twice.
 
-Amounts are in yuan: 20 means 20.00. `gongji send VERB --help` lists the fields of a transaction type.";
+Amounts are in yuan: 20 means 20.00. `gongji send TYPE --help` lists the fields of a transaction type.";
 
 fn request_id(text: &str) -> Result<RequestId, String> {
     text.parse().map_err(|_| FIELD.translate("is not a UUIDv7"))

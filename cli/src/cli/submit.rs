@@ -48,7 +48,7 @@ pub struct SubmitArgs {
     #[arg(long)]
     forecast: bool,
     /// Print an example line for a transaction type, such as settle, and send nothing; all prints one for each
-    #[arg(long, value_name = "VERB")]
+    #[arg(long, value_name = "TYPE")]
     example: Option<String>,
     /// The longest time for each batch. After that, its outcome is unknown
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = crate::config::value::duration)]

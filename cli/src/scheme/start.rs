@@ -87,7 +87,7 @@ impl Missing {
 
     /// Where the ledger has persons, each of these changes needs preparation.
     async fn check_unused(&self, client: &Client) -> Result<(), CliError> {
-        for province in provinces::PROVINCES.map(|province| province.code.to_string()) {
+        for province in provinces::PROVINCES.iter().map(|province| province.code.to_string()) {
             if self.policy
                 || self.keeping.iter().chain(&self.openings).any(|code| code.starts_with(&province))
             {

@@ -18,7 +18,19 @@ const EXAMPLE_WIDTH: usize = 76;
 /// Parses the arguments of the process. If they ask for help or are wrong, the process ends.
 pub fn parse<T: FromArgMatches>(command: Command) -> T {
     let matches = localize(command).try_get_matches();
-    matches.and_then(|matches| T::from_arg_matches(&matches)).unwrap_or_else(|error| exit_with(&error))
+    matches
+        .and_then(|matches| T::from_arg_matches(&matches))
+        .unwrap_or_else(|error| exit_with(&with_best_suggestion(error)))
+}
+
+/// Clap suggests every command that begins alike, with the most similar one last.
+fn with_best_suggestion(mut error: clap::Error) -> clap::Error {
+    use clap::error::{ContextKind, ContextValue};
+    if let Some(ContextValue::Strings(names)) = error.get(ContextKind::SuggestedSubcommand) {
+        let best = names.last().cloned().into_iter().collect();
+        error.insert(ContextKind::SuggestedSubcommand, ContextValue::Strings(best));
+    }
+    error
 }
 
 /// Prints the help or the usage error, and ends the process.

@@ -35,8 +35,9 @@ pub fn parse_day(text: &str) -> Option<String> {
 
     let month: u8 = month.digits.parse().ok()?;
     let day: u8 = day.digits.parse().ok()?;
-    let date = format!("{}-{month:02}-{day:02}", year.digits);
-    wire::day_from_proto("", &date).is_ok().then_some(date)
+    let year: i32 = year.digits.parse().ok().filter(|year| *year >= 1970)?;
+    time::Date::from_calendar_date(year, month.try_into().ok()?, day).ok()?;
+    Some(format!("{year}-{month:02}-{day:02}"))
 }
 
 /// Parses a month that is written with the year first, and returns it as `2026-10`.
@@ -47,8 +48,8 @@ pub fn parse_month(text: &str) -> Option<String> {
         return None;
     }
 
-    let month = format!("{}-{:02}", year.digits, month.digits.parse::<u8>().ok()?);
-    wire::month_from_proto("", &month).is_ok().then_some(month)
+    let month: u8 = month.digits.parse().ok()?;
+    (year.digits.len() == 4 && (1..=12).contains(&month)).then(|| format!("{}-{month:02}", year.digits))
 }
 
 /// The texts that may follow the year in a date.

@@ -2,11 +2,15 @@
 //! negative.
 
 use crate::text::to_half_width;
-pub use wire::format_fen as text;
 
 /// The largest amount that is written as a number, in fen. Spreadsheets keep fifteen digits, and
 /// LibreOffice may round the last one when it prints. So larger amounts are written as text.
 pub const MAX_NUMERIC_FEN: i128 = 99_999_999_999_999;
+
+/// Writes an amount in fen, which may be negative.
+pub fn text(fen: i128) -> String {
+    proto::amount::format_signed(fen)
+}
 
 /// The most digits before the point. No sum of the ledger has more, and a longer number might overflow.
 const MAX_WHOLE_DIGITS: usize = 30;

@@ -168,7 +168,7 @@ impl Viewer {
         if self.identity.reads_everything() || limited_to.iter().flatten().any(is_own) {
             return Ok(());
         }
-        let message = "payments between provinces are shown to the nation, to auditors, and to a province that names itself";
+        let message = "payments between provinces are shown to the national agency, to auditors, and to a province that names itself";
         Err(status::status(Reason::CallerNotYours, message))
     }
 
@@ -178,7 +178,7 @@ impl Viewer {
         if self.identity.reads_everything() || self.identity.is_province() {
             return Ok(());
         }
-        let message = "sums between areas are shown to the nation, to auditors and to provinces";
+        let message = "sums between areas are shown to the national agency, to auditors and to provinces";
         Err(status::status(Reason::CallerNotYours, message))
     }
 }

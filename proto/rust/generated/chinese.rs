@@ -470,6 +470,7 @@
 ("result", "办理情况"),
 ("unanswered", "未答复次数"),
 ("confirmed", "已确认"),
+("after_death", "死亡后结算"),
 ("event", "事件"),
 ("parties", "当事人"),
 ("postings", "账户变动"),

@@ -60,7 +60,7 @@ pub mod ledger_server {
             + std::marker::Send
             + 'static;
         /// Sends the decisions about the transactions of the client's own callers from an index on, in the
-        /// order of the log, without gaps or repetitions. The nation and auditors get all decisions, and with
+        /// order of the log, without gaps or repetitions. The national agency and auditors get all decisions, and with
         /// `with_transactions` the whole journal.
         ///
         /// With the metadata `gongji-filter: party`, the watch also has the decisions of other callers whose
@@ -92,7 +92,7 @@ pub mod ledger_server {
         ///
         /// A province or an area gets the events about its persons, institutions and money, by the areas of
         /// that moment, and the settings of the scheme. An institution gets those of its payments. The app
-        /// gets those about all persons, or about the one in the metadata `gongji-person`. The nation and
+        /// gets those about all persons, or about the one in the metadata `gongji-person`. The national agency and
         /// auditors get all. Amounts that a query would hide from the client are empty.
         ///
         /// Heartbeats and failures are those of `Watch`.

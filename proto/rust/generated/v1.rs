@@ -1205,7 +1205,7 @@ impl ::prost::Name for AnyAmount {
         "/gongji.v1.AnyAmount".into()
     }
 }
-/// The rules that the nation sets. A policy is always set as a whole. A missing field counts as
+/// The rules that the national agency sets. A policy is always set as a whole. A missing field counts as
 /// zero, and is refused if zero is out of range.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Policy {
@@ -2481,7 +2481,7 @@ impl ::prost::Name for Suspend {
     }
 }
 /// Lifts a suspension. One that was imposed from rule level 5 on is lifted only by who imposed it, or
-/// by the nation.
+/// by the national agency.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct LiftSuspension {
     /// The person or the institution.
@@ -3023,7 +3023,7 @@ impl ::prost::Name for ImportRelation {
         "/gongji.v1.ImportRelation".into()
     }
 }
-/// Gives a person a new id, as the agency that insures the person, or as the nation. Everything stays
+/// Gives a person a new id, as the agency that insures the person, or as the national agency. Everything stays
 /// with the person, and all former ids still lead there. If the new id is enrolled, the two are joined:
 /// one of them must have no money, hold, open transfer or live relation, and the caller must insure
 /// both. For a number that was wrong, use FreeId. Needs rule level 5.
@@ -3049,7 +3049,7 @@ impl ::prost::Name for ReplaceId {
         "/gongji.v1.ReplaceId".into()
     }
 }
-/// Frees an id that was wrong, as the agency that insures the person to whom it leads, or as the nation.
+/// Frees an id that was wrong, as the agency that insures the person to whom it leads, or as the national agency.
 /// Everything stays with that person. The id leads to nobody from now on, and its true owner can be
 /// enrolled under it. Needs rule level 6.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -3074,7 +3074,7 @@ impl ::prost::Name for FreeId {
         "/gongji.v1.FreeId".into()
     }
 }
-/// Undoes a person's last join, as the agency that insures both records, or as the nation. The record that
+/// Undoes a person's last join, as the agency that insures both records, or as the national agency. The record that
 /// was joined returns with its ids, its insurance, its history and an empty account. All money, and all
 /// that was made since the join, stay with the other one. Needs rule level 6.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -3217,7 +3217,7 @@ impl ::prost::Name for ReplaceInstitution {
         "/gongji.v1.ReplaceInstitution".into()
     }
 }
-/// Merges an area into another one of its province, as that province or the nation. From the first day
+/// Merges an area into another one of its province, as that province or the national agency. From the first day
 /// of the month on, its persons and institutions count as the pool's, and so do later refunds. The
 /// pool's openings, terms and tariffs apply to them, and the pool's agency acts for them. Needs rule
 /// level 5.
@@ -4538,7 +4538,7 @@ pub mod event {
         /// The reduction of the event before was an agency's correction of a wrong import or funding.
         #[prost(message, tag = "87")]
         ImportRecalled(super::ImportRecalled),
-        /// The quotas of an account that is kept outside have stopped paying, or pay again.
+        /// The quotas of an account that is externally held have stopped paying, or pay again.
         #[prost(message, tag = "88")]
         CoverageSet(super::CoverageSet),
         /// The enrolment of the event before came with a binding, and not from the insuring province.
@@ -4550,7 +4550,7 @@ pub mod event {
         /// Two records that were joined are two persons again.
         #[prost(message, tag = "93")]
         JoinUndone(super::JoinUndone),
-        /// An account that is kept outside no longer retains the money of a refund.
+        /// An account that is externally held no longer retains the money of a refund.
         #[prost(message, tag = "94")]
         RetentionEnded(super::RetentionEnded),
         /// What stands of a bill after a revision.
@@ -6431,7 +6431,7 @@ impl ::prost::Name for ProvinceSpent {
         "/gongji.v1.ProvinceSpent".into()
     }
 }
-/// An account that is kept outside no longer retains the money of a refund, so its province can debit it.
+/// An account that is externally held no longer retains the money of a refund, so its province can debit it.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct RetentionEnded {
     /// The account's owner: a UUID.
@@ -6725,7 +6725,7 @@ impl ::prost::Name for ImportRecalled {
         "/gongji.v1.ImportRecalled".into()
     }
 }
-/// The quotas of an account that is kept outside have stopped paying, or pay again. An account that leaves
+/// The quotas of an account that is externally held have stopped paying, or pay again. An account that leaves
 /// its province counts as covered from then on, and this event says so, too.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct CoverageSet {
@@ -7321,7 +7321,7 @@ pub struct Suspension {
     /// The time of the suspension.
     #[prost(message, optional, tag = "3")]
     pub since: ::core::option::Option<::prost_types::Timestamp>,
-    /// The nation or the province that imposed it. Absent if it is older than rule level 5.
+    /// The national agency or the province that imposed it. Absent if it is older than rule level 5.
     #[prost(message, optional, tag = "4")]
     pub imposed_by: ::core::option::Option<Caller>,
 }
@@ -9919,7 +9919,7 @@ pub struct DecisionRecord {
     /// The caller, in whose name the transaction was sent.
     #[prost(message, optional, tag = "4")]
     pub caller: ::core::option::Option<Caller>,
-    /// The verb, such as "settle".
+    /// The transaction type, such as "settle".
     #[prost(string, tag = "5")]
     pub verb: ::prost::alloc::string::String,
     /// DONE or REFUSED.
@@ -11091,7 +11091,7 @@ impl ::prost::Name for GetActivityRequest {
         "/gongji.v1.GetActivityRequest".into()
     }
 }
-/// The payments and refusals of the last two minutes. Only the nation, provinces, auditors and operators
+/// The payments and refusals of the last two minutes. Only the national agency, provinces, auditors and operators
 /// get the figures. Others get `latest` and `older`.
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct GetActivityResponse {
@@ -11114,7 +11114,7 @@ pub struct GetActivityResponse {
     /// The payments of the last 30 seconds by the province where they were made.
     #[prost(message, repeated, tag = "6")]
     pub provinces: ::prost::alloc::vec::Vec<ProvinceActivity>,
-    /// The mutual aid between provinces in the last 60 seconds. Only the nation, auditors and provinces
+    /// The mutual aid between provinces in the last 60 seconds. Only the national agency, auditors and provinces
     /// see it.
     #[prost(message, repeated, tag = "7")]
     pub flows: ::prost::alloc::vec::Vec<Flow>,
@@ -11202,7 +11202,7 @@ impl ::prost::Name for ForecastRequest {
         "/gongji.v1.ForecastRequest".into()
     }
 }
-/// The forecast of a transaction.
+/// The dry run of a transaction.
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct ForecastResponse {
     /// The state that was used.
@@ -11444,6 +11444,100 @@ impl ::prost::Name for RiskPayment {
     }
     fn type_url() -> ::prost::alloc::string::String {
         "/gongji.v1.RiskPayment".into()
+    }
+}
+/// The request of `Query.ListAid`.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ListAidRequest {
+    /// The month: "2026-10".
+    #[prost(string, tag = "1")]
+    pub month: ::prost::alloc::string::String,
+    /// The number of rows after which a page ends. 0 stands for 100, and 1000 is the limit.
+    #[prost(uint32, tag = "2")]
+    pub page_size: u32,
+    /// The `next_page_token` of the last page. Empty for the first page. All other fields must stay
+    /// the same.
+    #[prost(string, tag = "3")]
+    pub page_token: ::prost::alloc::string::String,
+    /// The consistency of the answer.
+    #[prost(message, optional, tag = "4")]
+    pub consistency: ::core::option::Option<Consistency>,
+}
+impl ::prost::Name for ListAidRequest {
+    const NAME: &'static str = "ListAidRequest";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.ListAidRequest".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.ListAidRequest".into()
+    }
+}
+/// A page of a month's aid.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ListAidResponse {
+    /// The origin of the answer.
+    #[prost(message, optional, tag = "1")]
+    pub header: ::core::option::Option<ReplyHeader>,
+    /// The rows. Those of one payment follow one another.
+    #[prost(message, repeated, tag = "2")]
+    pub parts: ::prost::alloc::vec::Vec<AidPart>,
+    /// The token of the next page. Empty after the last one.
+    #[prost(string, tag = "3")]
+    pub next_page_token: ::prost::alloc::string::String,
+}
+impl ::prost::Name for ListAidResponse {
+    const NAME: &'static str = "ListAidResponse";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.ListAidResponse".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.ListAidResponse".into()
+    }
+}
+/// What one donor has paid of one bill.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct AidPart {
+    /// The payment: "INDEX-PLACE".
+    #[prost(string, tag = "1")]
+    pub payment: ::prost::alloc::string::String,
+    /// Its day: "2026-10-03".
+    #[prost(string, tag = "2")]
+    pub day: ::prost::alloc::string::String,
+    /// The institution's code.
+    #[prost(string, tag = "3")]
+    pub institution: ::prost::alloc::string::String,
+    /// The area that was paid, by its six digits.
+    #[prost(string, tag = "4")]
+    pub area: ::prost::alloc::string::String,
+    /// The patient: a UUID.
+    #[prost(string, tag = "5")]
+    pub beneficiary: ::prost::alloc::string::String,
+    /// The donor: a UUID.
+    #[prost(string, tag = "6")]
+    pub donor: ::prost::alloc::string::String,
+    /// The amount less refunds, in yuan.
+    #[prost(string, tag = "7")]
+    pub amount: ::prost::alloc::string::String,
+    /// What the patient is said to be to the donor. Only for those who may read the relation.
+    #[prost(enumeration = "Kinship", tag = "8")]
+    pub kinship: i32,
+    /// The clerk who has bound them, such as "staff/320500/li.na". Only for the same readers.
+    #[prost(string, tag = "9")]
+    pub staff: ::prost::alloc::string::String,
+    /// True if the patient has died before that day. Only for those who may read the patient.
+    #[prost(bool, tag = "10")]
+    pub after_death: bool,
+}
+impl ::prost::Name for AidPart {
+    const NAME: &'static str = "AidPart";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.AidPart".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.AidPart".into()
     }
 }
 /// The kind of an entry with a reference.
@@ -12267,7 +12361,7 @@ pub mod query_client {
         }
         /// The accounts that an area or a province keeps, as of one log index, in the order in which their
         /// owners were enrolled. The first message has the index, and the last one the totals. A stream
-        /// without totals is incomplete. For that area, its province, the nation and auditors.
+        /// without totals is incomplete. For that area, its province, the national agency and auditors.
         pub async fn list_accounts(
             &mut self,
             request: impl tonic::IntoRequest<super::ListAccountsRequest>,
@@ -12294,7 +12388,7 @@ pub mod query_client {
         }
         /// What the own book of a province must show for each account, as of one log index. The list has every
         /// account that the province keeps or has kept.
-        /// A stream whose last message lacks `last` is incomplete. For that province, the nation and auditors.
+        /// A stream whose last message lacks `last` is incomplete. For that province, the national agency and auditors.
         pub async fn list_book_accounts(
             &mut self,
             request: impl tonic::IntoRequest<super::ListBookAccountsRequest>,
@@ -13112,7 +13206,7 @@ pub mod query_client {
             self.inner.unary(req, path, codec).await
         }
         /// Tells whether relatives may pay a patient's bill. The node answers from all that it knows to be
-        /// committed, without the leader, and also while it is cut off. Most patients then need no forecast.
+        /// committed, without the leader, and also while it is cut off. Most patients then need no dry run.
         /// If `header.age_ms` is above 2000, ask another node. A node does not answer until it has caught up
         /// with a leader since its start.
         pub async fn check_donors(
@@ -13140,7 +13234,7 @@ pub mod query_client {
             self.inner.unary(req, path, codec).await
         }
         /// The persons whose relations and payments of a month look like abuse, in no order. Only records
-        /// that the caller may read count. Each page examines some persons, and may be empty.
+        /// that the caller may read count. Each page examines some payments, and may be empty.
         pub async fn list_risks(
             &mut self,
             request: impl tonic::IntoRequest<super::ListRisksRequest>,
@@ -13162,6 +13256,29 @@ pub mod query_client {
             );
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "ListRisks"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// The aid that a month has paid for outpatients and at pharmacies, less refunds, in the order of the
+        /// log. Only what the caller may read is listed. Each page examines some payments, and may be empty.
+        pub async fn list_aid(
+            &mut self,
+            request: impl tonic::IntoRequest<super::ListAidRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ListAidResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::counted::Counted::default();
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/ListAid");
+            let mut req = request.into_request();
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "ListAid"));
             self.inner.unary(req, path, codec).await
         }
     }
@@ -13232,7 +13349,7 @@ pub mod query_server {
         }
         /// The accounts that an area or a province keeps, as of one log index, in the order in which their
         /// owners were enrolled. The first message has the index, and the last one the totals. A stream
-        /// without totals is incomplete. For that area, its province, the nation and auditors.
+        /// without totals is incomplete. For that area, its province, the national agency and auditors.
         async fn list_accounts(
             &self,
             request: tonic::Request<super::ListAccountsRequest>,
@@ -13244,7 +13361,7 @@ pub mod query_server {
         }
         /// What the own book of a province must show for each account, as of one log index. The list has every
         /// account that the province keeps or has kept.
-        /// A stream whose last message lacks `last` is incomplete. For that province, the nation and auditors.
+        /// A stream whose last message lacks `last` is incomplete. For that province, the national agency and auditors.
         async fn list_book_accounts(
             &self,
             request: tonic::Request<super::ListBookAccountsRequest>,
@@ -13590,7 +13707,7 @@ pub mod query_server {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// Tells whether relatives may pay a patient's bill. The node answers from all that it knows to be
-        /// committed, without the leader, and also while it is cut off. Most patients then need no forecast.
+        /// committed, without the leader, and also while it is cut off. Most patients then need no dry run.
         /// If `header.age_ms` is above 2000, ask another node. A node does not answer until it has caught up
         /// with a leader since its start.
         async fn check_donors(
@@ -13603,12 +13720,23 @@ pub mod query_server {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The persons whose relations and payments of a month look like abuse, in no order. Only records
-        /// that the caller may read count. Each page examines some persons, and may be empty.
+        /// that the caller may read count. Each page examines some payments, and may be empty.
         async fn list_risks(
             &self,
             request: tonic::Request<super::ListRisksRequest>,
         ) -> std::result::Result<
             tonic::Response<super::ListRisksResponse>,
+            tonic::Status,
+        > {
+            Err(tonic::Status::unimplemented("Not yet implemented"))
+        }
+        /// The aid that a month has paid for outpatients and at pharmacies, less refunds, in the order of the
+        /// log. Only what the caller may read is listed. Each page examines some payments, and may be empty.
+        async fn list_aid(
+            &self,
+            request: tonic::Request<super::ListAidRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ListAidResponse>,
             tonic::Status,
         > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
@@ -15497,6 +15625,49 @@ pub mod query_server {
                     };
                     Box::pin(fut)
                 }
+                "/gongji.v1.Query/ListAid" => {
+                    #[allow(non_camel_case_types)]
+                    struct ListAidSvc<T: Query>(pub Arc<T>);
+                    impl<T: Query> tonic::server::UnaryService<super::ListAidRequest>
+                    for ListAidSvc<T> {
+                        type Response = super::ListAidResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ListAidRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Query>::list_aid(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ListAidSvc(inner);
+                        let codec = crate::counted::Counted::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
                 _ => {
                     Box::pin(async move {
                         let mut response = http::Response::new(
@@ -16449,7 +16620,7 @@ pub mod ledger_client {
             self.inner.unary(req, path, codec).await
         }
         /// Sends the decisions about the transactions of the client's own callers from an index on, in the
-        /// order of the log, without gaps or repetitions. The nation and auditors get all decisions, and with
+        /// order of the log, without gaps or repetitions. The national agency and auditors get all decisions, and with
         /// `with_transactions` the whole journal.
         ///
         /// With the metadata `gongji-filter: party`, the watch also has the decisions of other callers whose
@@ -16492,7 +16663,7 @@ pub mod ledger_client {
         ///
         /// A province or an area gets the events about its persons, institutions and money, by the areas of
         /// that moment, and the settings of the scheme. An institution gets those of its payments. The app
-        /// gets those about all persons, or about the one in the metadata `gongji-person`. The nation and
+        /// gets those about all persons, or about the one in the metadata `gongji-person`. The national agency and
         /// auditors get all. Amounts that a query would hide from the client are empty.
         ///
         /// Heartbeats and failures are those of `Watch`.
@@ -16626,7 +16797,7 @@ pub mod ledger_server {
             + std::marker::Send
             + 'static;
         /// Sends the decisions about the transactions of the client's own callers from an index on, in the
-        /// order of the log, without gaps or repetitions. The nation and auditors get all decisions, and with
+        /// order of the log, without gaps or repetitions. The national agency and auditors get all decisions, and with
         /// `with_transactions` the whole journal.
         ///
         /// With the metadata `gongji-filter: party`, the watch also has the decisions of other callers whose
@@ -16658,7 +16829,7 @@ pub mod ledger_server {
         ///
         /// A province or an area gets the events about its persons, institutions and money, by the areas of
         /// that moment, and the settings of the scheme. An institution gets those of its payments. The app
-        /// gets those about all persons, or about the one in the metadata `gongji-person`. The nation and
+        /// gets those about all persons, or about the one in the metadata `gongji-person`. The national agency and
         /// auditors get all. Amounts that a query would hide from the client are empty.
         ///
         /// Heartbeats and failures are those of `Watch`.
@@ -17300,6 +17471,9 @@ pub struct StatusResponse {
     /// The settings of the autopilot. Absent while it is off.
     #[prost(message, optional, tag = "13")]
     pub autopilot: ::core::option::Option<Autopilot>,
+    /// True if the ledger has no other policy than the outdated one with which it has begun.
+    #[prost(bool, tag = "14")]
+    pub scheme_not_started: bool,
 }
 impl ::prost::Name for StatusResponse {
     const NAME: &'static str = "StatusResponse";
@@ -17941,7 +18115,7 @@ impl ::prost::Name for BackupRequest {
 /// A request for the changes since a backup.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct BackupChangesRequest {
-    /// The log index of a whole backup of this cluster.
+    /// The log index of a full backup of this cluster.
     #[prost(uint64, tag = "1")]
     pub since: u64,
 }
@@ -17958,7 +18132,7 @@ impl ::prost::Name for BackupChangesRequest {
 /// A part of a file of changes.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct BackupChangesResponse {
-    /// The next bytes, as for a whole backup.
+    /// The next bytes, as for a full backup.
     #[prost(message, optional, tag = "1")]
     pub backup: ::core::option::Option<BackupResponse>,
 }
@@ -18225,6 +18399,36 @@ impl ::prost::Name for ConfirmBackupResponse {
         "/gongji.v1.ConfirmBackupResponse".into()
     }
 }
+/// The request of `Cluster.ConfirmArchive`.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ConfirmArchiveRequest {
+    /// The id of the cluster, as in the heads of the archives.
+    #[prost(string, tag = "1")]
+    pub cluster: ::prost::alloc::string::String,
+}
+impl ::prost::Name for ConfirmArchiveRequest {
+    const NAME: &'static str = "ConfirmArchiveRequest";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.ConfirmArchiveRequest".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.ConfirmArchiveRequest".into()
+    }
+}
+/// The response of `Cluster.ConfirmArchive`.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ConfirmArchiveResponse {}
+impl ::prost::Name for ConfirmArchiveResponse {
+    const NAME: &'static str = "ConfirmArchiveResponse";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.ConfirmArchiveResponse".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.ConfirmArchiveResponse".into()
+    }
+}
 /// The role of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]
@@ -18288,7 +18492,7 @@ pub enum Warning {
     Disk = 3,
     /// It writes checkpoints too slowly.
     Checkpoint = 4,
-    /// The ledger's last backup is old. Only the leader reports this.
+    /// The ledger's last backup is old. The leader reports this in its status, and every node in its metrics.
     Backup = 5,
     /// It has repaired damaged files at its start, or in the past day.
     Repair = 6,
@@ -18303,6 +18507,8 @@ pub enum Warning {
     NoCandidate = 10,
     /// Its disk needs a quarter of a second or more for a sync of its log.
     SlowDisk = 11,
+    /// A backup service has had no successful run for ten minutes.
+    Archive = 12,
 }
 impl Warning {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -18323,6 +18529,7 @@ impl Warning {
             Self::Damage => "WARNING_DAMAGE",
             Self::NoCandidate => "WARNING_NO_CANDIDATE",
             Self::SlowDisk => "WARNING_SLOW_DISK",
+            Self::Archive => "WARNING_ARCHIVE",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -18340,6 +18547,7 @@ impl Warning {
             "WARNING_DAMAGE" => Some(Self::Damage),
             "WARNING_NO_CANDIDATE" => Some(Self::NoCandidate),
             "WARNING_SLOW_DISK" => Some(Self::SlowDisk),
+            "WARNING_ARCHIVE" => Some(Self::Archive),
             _ => None,
         }
     }
@@ -18779,7 +18987,7 @@ pub mod cluster_client {
             self.inner.server_streaming(req, path, codec).await
         }
         /// Like Backup, but the file has only what has changed since an earlier backup. A node that has not
-        /// reached that one sends a whole backup.
+        /// reached that one sends a full backup.
         pub async fn backup_changes(
             &mut self,
             request: impl tonic::IntoRequest<super::BackupChangesRequest>,
@@ -18827,6 +19035,32 @@ pub mod cluster_client {
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("gongji.v1.Cluster", "ConfirmBackup"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// Reports that the caller's folder of backups restores up to now. After the first report, the nodes
+        /// warn if there is none for ten minutes. The reports of a province count only on its own nodes.
+        pub async fn confirm_archive(
+            &mut self,
+            request: impl tonic::IntoRequest<super::ConfirmArchiveRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ConfirmArchiveResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::counted::Counted::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Cluster/ConfirmArchive",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Cluster", "ConfirmArchive"));
             self.inner.unary(req, path, codec).await
         }
         /// Sends log entries for archives. They bring a restored backup forward to any later index. Fails
@@ -19045,7 +19279,7 @@ pub mod cluster_server {
             + std::marker::Send
             + 'static;
         /// Like Backup, but the file has only what has changed since an earlier backup. A node that has not
-        /// reached that one sends a whole backup.
+        /// reached that one sends a full backup.
         async fn backup_changes(
             &self,
             request: tonic::Request<super::BackupChangesRequest>,
@@ -19059,6 +19293,15 @@ pub mod cluster_server {
             request: tonic::Request<super::ConfirmBackupRequest>,
         ) -> std::result::Result<
             tonic::Response<super::ConfirmBackupResponse>,
+            tonic::Status,
+        >;
+        /// Reports that the caller's folder of backups restores up to now. After the first report, the nodes
+        /// warn if there is none for ten minutes. The reports of a province count only on its own nodes.
+        async fn confirm_archive(
+            &self,
+            request: tonic::Request<super::ConfirmArchiveRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ConfirmArchiveResponse>,
             tonic::Status,
         >;
         /// Server streaming response type for the ReadLog method.
@@ -19778,6 +20021,51 @@ pub mod cluster_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = ConfirmBackupSvc(inner);
+                        let codec = crate::counted::Counted::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/gongji.v1.Cluster/ConfirmArchive" => {
+                    #[allow(non_camel_case_types)]
+                    struct ConfirmArchiveSvc<T: Cluster>(pub Arc<T>);
+                    impl<
+                        T: Cluster,
+                    > tonic::server::UnaryService<super::ConfirmArchiveRequest>
+                    for ConfirmArchiveSvc<T> {
+                        type Response = super::ConfirmArchiveResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ConfirmArchiveRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Cluster>::confirm_archive(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ConfirmArchiveSvc(inner);
                         let codec = crate::counted::Counted::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
@@ -20910,6 +21198,12 @@ pub struct NodeStatusResponse {
     /// The memberships before `membership`. Only with that.
     #[prost(message, optional, tag = "16")]
     pub membership_history: ::core::option::Option<MembershipHistory>,
+    /// The last successful run of the national backup service, like `last_backup_ms`.
+    #[prost(uint64, tag = "17")]
+    pub last_archive_ms: u64,
+    /// The same for the backup service of the sender's province.
+    #[prost(uint64, tag = "18")]
+    pub last_provincial_archive_ms: u64,
 }
 impl ::prost::Name for NodeStatusResponse {
     const NAME: &'static str = "NodeStatusResponse";

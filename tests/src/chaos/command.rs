@@ -110,6 +110,10 @@ impl Chaos {
         );
         if !coverage.skipped().is_empty() {
             println!("{} faults skipped: {:?}", coverage.skipped().len(), coverage.skipped());
+            if std::env::var_os("CI").is_some() {
+                println!("under CI, every fault must be played");
+                return false;
+            }
         }
         let missed = coverage.missed();
         if self.only.is_empty() && !missed.is_empty() {

@@ -128,6 +128,7 @@ fn crates_know_only_what_lies_below_them() {
     assert!(!knows("node/ledger/Cargo.toml", "proto"), "the ledger must not know proto");
     assert!(!knows("client/rust/Cargo.toml", "ledger"), "an SDK must not change because a rule did");
     assert!(!knows("client/rust/Cargo.toml", "node"), "the client must not know the node");
+    assert!(!knows("lib/spreadsheet/Cargo.toml", "wire"), "spreadsheets must not know the contract");
     assert!(!knows("node/Cargo.toml", "clap"), "the library must not know the command line");
     for folder in
         source_folders().iter().filter(|folder| folder.starts_with("lib/") || folder.starts_with("node/"))
@@ -285,6 +286,53 @@ fn prose(document: &Path) -> String {
     lines.collect::<Vec<_>>().join("\n")
 }
 
+/// The anchors that GitHub makes of a document's headings.
+fn anchors(document: &Path) -> Vec<String> {
+    let anchor = |heading: &str| {
+        let is_dropped = |letter: char| !letter.is_alphanumeric() && !" -_".contains(letter);
+        heading.trim_start_matches('#').trim().to_lowercase().replace(is_dropped, "").replace(' ', "-")
+    };
+    prose(document).lines().filter(|line| line.starts_with('#')).map(anchor).collect()
+}
+
+#[test]
+fn help_errors_and_the_api_use_the_terms_of_the_manual() {
+    let texts = ["docs/openapi.json", "lib/i18n/src/zh.toml"].map(|path| root().join(path));
+    for path in files("docs", "md").iter().chain(&texts) {
+        let words = read(path).to_lowercase().replace(['.', ',', '\''], " ");
+        for term in [
+            "administration log",
+            "whole backup",
+            " verb ",
+            "the nation ",
+            "kept outside",
+            "four eyes",
+            "dual approval",
+        ] {
+            assert!(!words.contains(term), "{} says {term:?}", path.display());
+        }
+    }
+}
+
+#[test]
+fn every_dependency_is_used() {
+    let mut unused = Vec::new();
+    // Those of the tests also serve files in other folders.
+    for folder in source_folders().iter().filter(|folder| !folder.starts_with("tests/")) {
+        let folder = folder.trim_end_matches("/src");
+        let code: String = files(folder, "rs").iter().map(|path| read(path)).collect();
+        let manifest = read(&root().join(folder).join("Cargo.toml"));
+        for (name, _) in manifest.lines().filter_map(|line| line.split_once(" = { workspace = true }")) {
+            if !["::", ";", " as "].iter().any(|after| {
+                code.contains(&(name.replace("rustls-webpki", "webpki").replace('-', "_") + after))
+            }) {
+                unused.push(format!("{folder}: {name}"));
+            }
+        }
+    }
+    assert!(unused.is_empty(), "{unused:#?}");
+}
+
 #[test]
 fn every_file_named_in_the_documents_exists() {
     let root = root();
@@ -299,9 +347,11 @@ fn every_file_named_in_the_documents_exists() {
                 missing.push(format!("{}: {path}", document.display()));
             }
         };
-        let links = text.split("](").skip(1).filter_map(|rest| rest.split([')', '#']).next());
+        let links = text.split("](").skip(1).filter_map(|rest| rest.split(')').next());
         for link in links.filter(|link| !link.is_empty() && !link.contains(':')) {
-            check(link, folder.join(link).exists());
+            let (path, anchor) = link.split_once('#').unwrap_or((link, ""));
+            let target = if path.is_empty() { document.clone() } else { folder.join(path) };
+            check(link, target.exists() && (anchor.is_empty() || anchors(&target).contains(&anchor.into())));
         }
         for code in text.split('`').skip(1).step_by(2) {
             let path = code.split(' ').next().unwrap_or_default();

@@ -35,7 +35,7 @@ impl NamedFile {
         let name = path.file_name()?.to_str()?;
         let (stem, extension) = name.split_at(name.find('.')?);
         let (cluster, indexes) = stem.split_at_checked(36)?;
-        node::wire::parse_uuid(cluster).ok()?;
+        uuid::Uuid::try_parse(cluster).ok()?;
         let index = indexes.rsplit_once('-')?.1.parse().ok()?;
         let is_ours = [ARCHIVE_EXTENSION, BACKUP_EXTENSION, CHANGES_EXTENSION]
             .contains(&extension.trim_end_matches(".damaged"));

@@ -1,4 +1,4 @@
-//! `gongji backup save`: takes a whole backup from a node, or the changes since one.
+//! `gongji backup save`: takes a full backup from a node, or the changes since one.
 
 use super::folder::{LockedFile, quarantine, touch};
 use super::nodes::{NodeResult, try_each_node};
@@ -120,7 +120,7 @@ pub(super) async fn store(
     freshness.map(|_| saved)
 }
 
-/// The file and the log index of the newest whole backup of a node's cluster in a folder.
+/// The file and the log index of the newest full backup of a node's cluster in a folder.
 async fn newest_whole_backup(node: &Connection, folder: &Path) -> Result<Option<(PathBuf, u64)>, CliError> {
     let cluster = node.server_info("backup").await?.cluster;
     let mut backups = BackupFolder::list(folder).map_err(from_fault)?.backups.into_iter();
@@ -128,7 +128,7 @@ async fn newest_whole_backup(node: &Connection, folder: &Path) -> Result<Option<
     Ok(newest.map(|(path, head)| (path, head.index)))
 }
 
-/// Takes the changes since a whole backup with this index, or another whole backup if that one is damaged.
+/// Takes the changes since a full backup with this index, or another full backup if that one is damaged.
 async fn save_changes(
     node: &Connection,
     target: &Target,
@@ -154,7 +154,7 @@ async fn save_changes(
     saved
 }
 
-/// Asks for the changes since a log index, or for a whole backup.
+/// Asks for the changes since a log index, or for a full backup.
 async fn request_backup(
     node: &Connection,
     since: Option<u64>,
@@ -228,7 +228,7 @@ async fn save_from(
     }
     file.part.sync()?;
     bar.finish_and_clear();
-    // The backup only counts after it was read back. Changes are read together with their whole backup.
+    // The backup only counts after it was read back. Changes are read together with their full backup.
     let written = file.part.path.clone();
     let head = blocking(move || backup::verify_backup(&written).map_err(from_fault)).await?;
     proof.complete(&file.part.path, &head).await?;

@@ -12,7 +12,7 @@ pub fn done(receipt: &Receipt, caller: &str, is_forecast: bool) -> String {
     let mut lines: Vec<String> = receipt.events.iter().map(|event| describe(event, is_forecast)).collect();
     let position = format!("{}-{}", receipt.index, receipt.place);
     if is_forecast {
-        lines.push(tr!("forecast only, nothing was changed: it would be done for {caller}", caller));
+        lines.push(tr!("dry run, nothing was changed: it would be done for {caller}", caller));
     } else if receipt.repeated {
         lines.push(tr!("done earlier at {position} for {caller}, and not done again", position, caller));
     } else {

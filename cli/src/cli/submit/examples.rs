@@ -25,7 +25,7 @@ pub fn example(wanted: &str) -> Result<Cow<'static, str>, CliError> {
         return Ok(line.into());
     }
 
-    let mut error = CliError::usage(tr!("there is no verb {wanted:?}", wanted));
+    let mut error = CliError::usage(tr!("there is no transaction type {wanted:?}", wanted));
     if let Some(suggestion) = nearest(wanted, EXAMPLES.lines().map(verb)) {
         error = error.because(tr!("did you mean {right}?", suggestion));
     }

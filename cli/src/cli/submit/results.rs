@@ -142,7 +142,7 @@ impl std::fmt::Display for OutcomeCounts {
         let OutcomeCounts { done, reversed, refused, malformed, forbidden, unknown, not_sent, .. } = self;
         let tally = if self.is_forecast {
             tr!(
-                "forecast only, nothing was changed; {done} would be done, {refused} refused, {malformed} malformed, {unknown} unknown",
+                "dry run, nothing was changed; {done} would be done, {refused} refused, {malformed} malformed, {unknown} unknown",
                 done,
                 refused,
                 malformed,

@@ -89,8 +89,7 @@ impl QueryCall<'_> {
             ),
         };
         if !self.viewer.reads_for(&state, &caller) {
-            let message =
-                "accounts are listed for the area that keeps them, its province, the nation and auditors";
+            let message = "accounts are listed for the area that keeps them, its province, the national agency and auditors";
             return Err(status::status(Reason::CallerNotYours, message));
         }
         if is_known { Ok(()) } else { Err(not_found(message)) }

@@ -321,4 +321,9 @@ impl pb::query_server::Query for QueryService {
         let call = QueryCall::new(&self.shared, Viewer::of(&asked)?);
         answer(asked, |request| call.list_risks(request)).await
     }
+
+    async fn list_aid(&self, asked: Request<pb::ListAidRequest>) -> Answered<Response<pb::ListAidResponse>> {
+        let call = QueryCall::new(&self.shared, Viewer::of(&asked)?);
+        answer(asked, |request| call.list_aid(request)).await
+    }
 }
