@@ -127,6 +127,13 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} needs 0.25 s or more for a sync"
           next: "Check its disk (iostat -x 5). If all voters report this, check the storage that they share."
+      - alert: GongjiReadsSlow
+        expr: histogram_quantile(0.9, rate(gongji_read_duration_seconds_bucket[5m])) > 0.016
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "A tenth of the reads from the disk of {{ $labels.instance }} take over 16 ms"
+          next: "Check its disk (iostat -x 5), or raise state.memory."
       - alert: GongjiCheckpointSlow
         expr: gongji_warning{about="checkpoint"} > 0
         for: 10m

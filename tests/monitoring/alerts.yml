@@ -12,6 +12,9 @@ tests:
       - { series: 'gongji_commit_duration_seconds_bucket{instance="a",le="0.128"}', values: '0x30' }
       - { series: 'gongji_commit_duration_seconds_bucket{instance="a",le="0.512"}', values: '0+9x30' }
       - { series: 'gongji_commit_duration_seconds_bucket{instance="a",le="+Inf"}', values: '0+9x30' }
+      - { series: 'gongji_read_duration_seconds_bucket{instance="a",le="0.016"}', values: '0+7x30' }
+      - { series: 'gongji_read_duration_seconds_bucket{instance="a",le="0.032"}', values: '0+9x30' }
+      - { series: 'gongji_read_duration_seconds_bucket{instance="a",le="+Inf"}', values: '0+9x30' }
       - { series: 'gongji_peer_lag_entries{instance="a",peer="32000001"}', values: '20000x30' }
       - { series: 'gongji_digest_index{instance="a"}', values: '1000x30' }
       - { series: 'gongji_digest_index{instance="b"}', values: '1000x30' }
@@ -44,6 +47,7 @@ tests:
           - { labels: '{alertname="GongjiClockOff"}', value: 1 }
           - { labels: '{alertname="GongjiCertificateExpires"}', value: 1 }
           - { labels: '{alertname="GongjiDiskSlow"}', value: 1 }
+          - { labels: '{alertname="GongjiReadsSlow"}', value: 1 }
           - { labels: '{alertname="GongjiCheckpointSlow"}', value: 1 }
           - { labels: '{alertname="GongjiBackupOld"}', value: 1 }
           - { labels: '{alertname="GongjiHistoryNotSigned"}', value: 1 }

@@ -23,15 +23,17 @@ fn records_read(state: &State) -> u64 {
 async fn bindings_applications_fundings_expiries_and_debits_read_nothing_while_they_are_applied() {
     let log = books::log();
     let (mut _root, mut state) = replayed(&log, 2);
+    let mut locked_reads = Vec::new();
     for (index, entry) in (1..).zip(&log.entries).skip(2) {
         (_root, state) = reopened(&state, None);
         let before = records_read(&state);
         state.prefetch(entry.batch().expect("transactions")).await;
         assert!(records_read(&state) > before, "entry {index} needs no disk");
         entry.apply(&state).expect("apply");
-        assert_eq!(state.read_metrics().locked_reads.get(), 0, "entry {index}");
+        locked_reads.push(state.read_metrics().locked_reads.get());
         assert_eq!(state.applied(), log.at(index));
     }
+    assert_eq!(locked_reads, vec![0; log.entries.len() - 2], "from the third entry on");
 }
 
 #[tokio::test]
