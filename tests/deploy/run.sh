@@ -50,7 +50,7 @@ wait_for() { # command...: waits until it succeeds, for two minutes at most
   done
 }
 in_manual() { # beginning: prints the command that begins so
-  sed -z 's/\\\n//g' "$source/docs/deploy.md" | grep --max-count=1 -- "^$1" || fail "the manual has no command: $1"
+  grep --max-count=1 -- "^$1" <(sed -z 's/\\\n//g' "$source/docs/deploy.md") || fail "the manual has no command: $1"
 }
 at() ( # office, command: runs it in the folder of that office, with its SSH key
   cd "$1"
@@ -60,7 +60,7 @@ at() ( # office, command: runs it in the folder of that office, with its SSH key
 )
 attempt() { # office, beginning of a command of the manual, further flags
   local command
-  command="$(in_manual "$2") ${*:3}"
+  command="$(in_manual "$2") ${*:3}" || exit
   echo "$1\$ $command" | tee --append commands
   at "$1" "$command" >said 2>&1 </dev/null
 }

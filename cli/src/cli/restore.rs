@@ -55,6 +55,7 @@ pub struct FirstNode {
 pub fn run(args: &RestoreArgs) -> Result<Exit, CliError> {
     check_owner(&args.first.data_dir)?;
     let source = args.choice.source()?;
+    args.choice.warn_of_unused_log(&source);
     let bar = show::progress_bar("{spinner} {elapsed}  {msg}");
     bar.set_message(tr!("restoring {}", source.path.display()));
     bar.enable_steady_tick(SPINNER_INTERVAL);

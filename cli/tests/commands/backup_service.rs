@@ -88,9 +88,15 @@ async fn damaged_archives_are_fetched_again_and_a_restore_does_not_stop_short() 
     // An archive from before the newest backup is read with the next full one.
     service.run(WEEK, "35").await;
     fs::write(&archives[0], "").expect("emptied");
+    fs::remove_file(files(&service.folder, "log").remove(1)).expect("removed");
     assert_eq!(service.verify(early).await.code, 4);
     service.run(WEEK, "35").await;
-    service.verify(early).await.done("invariants hold");
+    service.verify(last).await.done("invariants hold");
+
+    // A restored cluster has lost its only backup.
+    fs::write(service.folder.join(format!("{}-17990000000000.backup", uuid::Uuid::max())), "")
+        .expect("written");
+    gongji(["backup", "verify", "--from", text(&service.folder)]).await.failed(8, "no intact backup of it");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

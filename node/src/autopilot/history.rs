@@ -13,8 +13,14 @@ use tokio::time::Instant;
 /// The longest time between two samples of one history. After a longer one, the leader itself was held up.
 const MAX_SAMPLE_GAP: Duration = Duration::from_secs(5);
 /// The warnings that do not keep a node from voting or leading. All others do, also those of later versions.
-const HARMLESS_WARNINGS: [Warning; 5] =
-    [Warning::Backup, Warning::Certificate, Warning::Checkpoint, Warning::NoCandidate, Warning::Repair];
+const HARMLESS_WARNINGS: [Warning; 6] = [
+    Warning::Archive,
+    Warning::Backup,
+    Warning::Certificate,
+    Warning::Checkpoint,
+    Warning::NoCandidate,
+    Warning::Repair,
+];
 
 /// The responses of the members that have answered a request for their full status.
 pub(crate) type Reports = BTreeMap<NodeId, pb::NodeStatusResponse>;

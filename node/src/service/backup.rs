@@ -7,7 +7,7 @@ use crate::health::last_backup::LastTime;
 use crate::listener::{Budget, Origin, Permit};
 use crate::shared::Shared;
 use futures::stream::BoxStream;
-use host::clock;
+use host::clock::Clock;
 use parking_lot::Mutex;
 use proto::status;
 use proto::v1::{self as pb, Reason};
@@ -54,8 +54,10 @@ async fn send_backup(
 ) -> Result<(), Status> {
     let state = shared.state.clone();
     let node = shared.pool.node();
+    let clock = shared.clock.clone();
     // The work continues even if its client has gone, so it holds the permit.
-    let open = move || write_backup(&state, since, cluster, node).map(|backup| (Box::new(backup), permit));
+    let open =
+        move || write_backup(&state, since, cluster, node, &clock).map(|backup| (Box::new(backup), permit));
     let mut opening = pin!(host::blocking(open));
     let (mut backup, _permit) = loop {
         match timeout(KEEP_ALIVE_INTERVAL, &mut opening).await {
@@ -90,6 +92,7 @@ fn write_backup(
     since: Option<u64>,
     cluster: String,
     node: u64,
+    clock: &Clock,
 ) -> Result<BackupStream, Status> {
     // Each backup has a file of its own, so it must see the space that the others have left.
     static WRITE_LOCK: Mutex<()> = Mutex::new(());
@@ -101,7 +104,7 @@ fn write_backup(
     check_free_space(&snapshot.path, needed_bytes, 0)?;
     let panicked = crate::raft::types::panicked_version(&snapshot.applied.membership);
     state
-        .suspect_on_corruption(BackupStream::open(&snapshot, since, cluster, node, clock::now(), panicked))
+        .suspect_on_corruption(BackupStream::open(&snapshot, since, cluster, node, clock.now(), panicked))
         .map_err(fault_status)
 }
 

@@ -3,7 +3,7 @@
 //! `gongji status`, the console and the metrics all show these, so their thresholds are only here.
 
 use crate::health::last_survey::RaisedWarning;
-use crate::offline::backup::founded_at;
+use crate::offline::backup::{Restore, founded_at};
 use crate::raft::clocks;
 use crate::shared::Shared;
 use host::cause;
@@ -151,8 +151,16 @@ impl Shared {
         Duration::from_millis(self.consensus.time().0.abs_diff(time.0))
     }
 
+    fn founded(&self) -> Option<Stamp> {
+        Some(founded_at(self.pool.cluster()?).min(self.consensus.time()))
+    }
+
     fn archive_warning(&self) -> Option<String> {
-        let minutes = self.age_of(self.confirmed.archive.at()?).as_secs() / 60;
+        // A restored cluster has had a service, which may never find it.
+        let awaits_service =
+            Restore::of(&self.cluster_text()).is_some() && self.confirmed.backup.at().is_none();
+        let restored = self.founded().filter(|_| awaits_service);
+        let minutes = self.age_of(self.confirmed.archive.at().or(restored)?).as_secs() / 60;
         (minutes >= MAX_ARCHIVE_MINUTES).then(|| format!("the national backup service has had no successful run for {minutes} minutes: journalctl -u gongji-backup"))
     }
 
@@ -163,7 +171,7 @@ impl Shared {
 
     fn backup_warning(&self) -> Option<String> {
         let last = self.confirmed.backup.at();
-        let age = self.age_of(last.unwrap_or(founded_at(self.pool.cluster()?)));
+        let age = self.age_of(last.or(self.founded())?);
         let hours = age.as_secs() / 3_600;
         (age > MAX_BACKUP_AGE).then(|| match last {
             Some(_) => format!("the last backup is {hours} hours old: gongji backup save, with the version of the nodes"),

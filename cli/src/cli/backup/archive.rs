@@ -24,12 +24,33 @@ pub(super) async fn log(nodes: &Nodes, out: &Path) -> Result<Exit, CliError> {
     fetch(nodes, out, None).await.map(|_| Exit::Done)
 }
 
-/// Fetches the entries of a damaged archive.
-pub(super) async fn fetch_again(nodes: &Nodes, out: &Path, lost: &ArchiveHead) -> Result<(), CliError> {
-    let fetch = async |node: &Connection| {
-        archive(node, info_of(node, Some(&lost.cluster)).await?, out, lost.from..=lost.until).await
+/// Fetches the entries that are missing between the oldest backup and the last archive.
+pub(super) async fn fill_gaps(nodes: &Nodes, out: &Path, cluster: &str) -> Result<(), CliError> {
+    let folder = BackupFolder::list(out).map_err(from_fault)?;
+    let Some((_, oldest)) = folder.backups.iter().find(|(_, head)| head.cluster == cluster) else {
+        return Ok(());
     };
-    try_each_node(nodes, fetch).await?.freshness.map(drop)
+    let mut next = oldest.index + 1;
+    for (_, head) in folder.archives.iter().filter(|(_, head)| head.cluster == cluster) {
+        if head.from > next {
+            let last = head.from - 1;
+            let fetch = async |node: &Connection| {
+                archive(node, info_of(node, Some(cluster)).await?, out, next..=last).await
+            };
+            match try_each_node(nodes, fetch).await {
+                Err(error) if error.exit == Exit::NotFound.code() => {
+                    show::warning(tr!(
+                        "log entries {from} to {until} are lost, so no restore can end among them",
+                        next,
+                        last
+                    ));
+                }
+                fetched => _ = fetched?,
+            }
+        }
+        next = next.max(head.until + 1);
+    }
+    Ok(())
 }
 
 /// Describes a node, which must be in the expected cluster.

@@ -1,7 +1,7 @@
 //! Chooses the files that a restore reads. It never stops short of what the folder once had, unless it is told to.
 
 use super::describe;
-use super::integrity::known_files;
+use super::integrity::{NamedFile, known_files};
 use crate::cli::export::line::format_stamp;
 use crate::cli_error::{CliError, Exit, from_fault};
 use crate::show;
@@ -58,6 +58,7 @@ impl Choice {
     pub fn source(&self) -> Result<RestorePlan, CliError> {
         let mut folder = self.read_folders()?;
         if self.from.is_dir() {
+            self.check_newest_cluster(&folder)?;
             self.choose_cluster(&mut folder)?;
         } else {
             folder.backups = vec![(self.from.clone(), backup::backup_head(&self.from).map_err(from_fault)?)];
@@ -88,7 +89,11 @@ impl Choice {
             )
             .next(format!("gongji backup inspect {}", self.from.display())));
         };
-        plan.first_entry_after(time).map_err(from_fault)?.map(|index| index - 1).ok_or_else(|| {
+        let first_later = plan.first_entry_after(time).map_err(from_fault)?;
+        if first_later.is_none() {
+            self.check_complete(folder, &plan)?;
+        }
+        first_later.map(|index| index - 1).ok_or_else(|| {
             CliError::new(Exit::NotFound, tr!("the archived log ends before {time}", format_stamp(time)))
                 .next(tr!("to restore all of it: --until {index}", plan.until))
         })
@@ -110,12 +115,10 @@ impl Choice {
             );
             return Err(CliError::new(Exit::Differs, message).next(next));
         }
-        let is_chosen = self.cluster.is_some() || !self.from.is_dir();
         for path in self.folders() {
             let mut files = known_files(path)?;
             files.retain(|file| {
-                (file.cluster == plan.backup.cluster || !is_chosen)
-                    && (file.is_archive() || self.from.is_dir())
+                file.cluster == plan.backup.cluster && (file.is_archive() || self.from.is_dir())
             });
             if let Some(file) = files.iter().find(|file| file.index > plan.until) {
                 let message = tr!(
@@ -127,6 +130,37 @@ impl Choice {
             }
         }
         Ok(())
+    }
+
+    /// Fails if an earlier cluster would stand in for one that has lost its backups.
+    fn check_newest_cluster(&self, folder: &BackupFolder) -> Result<(), CliError> {
+        let Some(newest) = known_files(&self.from)?.into_iter().max_by_key(|file| file.index) else {
+            return Ok(());
+        };
+        let has_backup = folder.backups.iter().any(|(_, head)| head.cluster == newest.cluster);
+        if has_backup || self.cluster.is_some() || folder.backups.is_empty() {
+            return Ok(());
+        }
+        let message =
+            tr!("the folder has files of cluster {cluster}, but no intact backup of it", newest.cluster);
+        Err(CliError::new(Exit::Differs, message)
+            .next(tr!("use another copy of the folder; or choose an earlier cluster: --cluster ID")))
+    }
+
+    /// Tells of the archives that lie beside a single backup, and are not used.
+    pub fn warn_of_unused_log(&self, plan: &RestorePlan) {
+        let beside = files::folder_of(&self.from);
+        let is_later = |file: &NamedFile| {
+            file.cluster == plan.backup.cluster && file.is_archive() && file.index > plan.until
+        };
+        if self.folders().next().is_none()
+            && known_files(beside).is_ok_and(|files| files.iter().any(is_later))
+        {
+            show::warning(tr!(
+                "later log entries lie beside this backup, and are restored only with --log {folder}",
+                beside.display()
+            ));
+        }
     }
 
     fn folders(&self) -> impl Iterator<Item = &PathBuf> {
@@ -151,7 +185,11 @@ impl Choice {
 
     /// The same choice, with the cluster of the last backup that was written unless it names one.
     pub(super) fn or_last_written(&self) -> Result<Choice, CliError> {
-        let last = self.read_folders()?.backups.into_iter().max_by_key(|(_, head)| head.written);
+        let folder = self.read_folders()?;
+        if self.from.is_dir() {
+            self.check_newest_cluster(&folder)?;
+        }
+        let last = folder.backups.into_iter().max_by_key(|(_, head)| head.written);
         Ok(Choice { cluster: self.cluster.clone().or(last.map(|(_, head)| head.cluster)), ..self.clone() })
     }
 

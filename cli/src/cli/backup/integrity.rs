@@ -146,20 +146,15 @@ fn set_aside_unlisted(out: &Path, cluster: &str, folder: &BackupFolder) -> Resul
     files.iter().try_for_each(|file| keep_if_intact(&file.path).map(drop))
 }
 
-/// Reads the files from before a log index. Returns the archives that were damaged.
-pub(super) fn check_older(
-    out: &Path,
-    cluster: &str,
-    before: u64,
-) -> Result<Vec<backup::ArchiveHead>, CliError> {
-    let mut damaged = Vec::new();
+/// Reads the files from before a log index.
+pub(super) fn check_older(out: &Path, cluster: &str, before: u64) -> Result<(), CliError> {
     for file in named_files(out)? {
         let is_older = file.index < before || file.index == before && file.is_archive();
-        if file.cluster == cluster && is_older && !file.is_set_aside() && !keep_if_intact(&file.path)? {
-            damaged.extend(parse_archive_name(&file.path));
+        if file.cluster == cluster && is_older && !file.is_set_aside() {
+            keep_if_intact(&file.path)?;
         }
     }
-    Ok(damaged)
+    Ok(())
 }
 
 /// Reads a whole file. Returns false if it was damaged, and is set aside now.

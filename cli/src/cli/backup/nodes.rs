@@ -104,7 +104,9 @@ fn addresses_by_preference(
     candidates.sort();
 
     let mut addresses: Vec<String> = candidates.into_iter().map(|(_, _, address)| address).collect();
-    if (addresses.is_empty() || may_operate(info, info.node))
+    // The refusal of that node tells a caller without any node of its own what is wrong.
+    let has_own_node = status.nodes.iter().any(|node| may_operate(info, node.node));
+    if (!has_own_node || may_operate(info, info.node))
         && !addresses.iter().any(|address| address == connected)
     {
         addresses.push(connected.to_owned());

@@ -146,8 +146,9 @@ impl Service<'_> {
         self.archive(just_read).await?;
         self.prune(&schedule).await?;
         if saved.head.base.is_none() {
-            self.repair_older_files(saved.head.index).await?;
+            self.check_older_files(saved.head.index).await?;
         }
+        archive::fill_gaps(nodes, out, &self.cluster).await?;
         self.confirm().await
     }
 
@@ -193,15 +194,10 @@ impl Service<'_> {
         blocking(move || integrity::check_newest(&out, &cluster, &just_read)).await
     }
 
-    async fn repair_older_files(&self, before: u64) -> Result<(), CliError> {
+    async fn check_older_files(&self, before: u64) -> Result<(), CliError> {
         let out = self.args.out.clone();
         let cluster = self.cluster.clone();
-        for damaged in
-            self.while_archiving(blocking(move || integrity::check_older(&out, &cluster, before))).await?
-        {
-            archive::fetch_again(&self.args.nodes, &self.args.out, &damaged).await?;
-        }
-        Ok(())
+        self.while_archiving(blocking(move || integrity::check_older(&out, &cluster, before))).await
     }
 
     async fn confirm(&self) -> Result<(), CliError> {

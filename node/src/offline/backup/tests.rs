@@ -243,8 +243,13 @@ fn files_are_outdated_once_a_later_full_backup_is_old_enough() {
     let folder = tempfile::tempdir().expect("a folder");
     backups(folder.path());
     let found = BackupFolder::list(folder.path()).expect("read");
-    assert!(found.outdated(CLUSTER, Stamp(9)).is_empty() && found.outdated("another", Stamp(99)).is_empty());
+    // The node's own clock was far behind.
+    let taken = found.newest_backups()[0].ledger_time;
+    assert!(
+        found.outdated(CLUSTER, Stamp(taken - 1)).is_empty()
+            && found.outdated("another", Stamp(taken)).is_empty()
+    );
     let older = ["3.backup", "4.log"].map(|name| folder.path().join(name));
-    assert_eq!(found.outdated(CLUSTER, Stamp(10)), older);
+    assert_eq!(found.outdated(CLUSTER, Stamp(taken)), older);
     assert_eq!(found.outdated(CLUSTER, Stamp(u64::MAX)), older, "the last backup stays");
 }
