@@ -1,6 +1,6 @@
 // The words for suspensions and recoveries.
 import { h } from '../dom.js';
-import { money, short, sum, t, yuan } from '../words.js';
+import { fen, money, short, t, yuan } from '../words.js';
 import { maskOf } from './card.js';
 import { amountRow, fileRow, lookUp, personRow } from './counter-words.js';
 import { eventsOf, fieldsOf } from './steps.js';
@@ -24,13 +24,15 @@ const aboutParty = name => ({
 /** @type {(steps: import('./api.js').Step[]) => import('./explain.js').Explanation} The recoveries of one case. */
 function explainCase(steps) {
   const refunds = steps.flatMap(step => eventsOf(step, 'refunded'));
+  /** @param {'amount'|'cash'} figure */
+  const total = figure => ({ amount: yuan(refunds.reduce((sum, refund) => sum + fen(refund[figure]), 0)) });
   /** @param {import('./api.js').Step} step */
   const row = ({ transaction: { recover: { payment } } }) => h('tr', h('td', h('a', { href: `#/payment/${payment}` }, payment)),
     h('td', refunds.filter(refund => refund.payment === payment).map(refund => money(refund.amount)).join() || '–'));
-  return { will: [t('will.recover', { amount: yuan(sum(refunds)) })],
+  return { will: [t('will.recover', total('amount'))],
     facts: [[t('payment.payment'), t('measure.count', { count: steps.length })],
-      ...[['measure.recovered', 'amount'], ['measure.cash', 'cash']].map(([key, figure]) =>
-        refunds.length > 0 && [t(key), t('fact.yuan', { amount: yuan(sum(refunds, figure)) })]), fileRow(steps[0].transaction.recover)],
+      refunds.length > 0 && [t('measure.recovered'), t('fact.yuan', total('amount'))],
+      refunds.length > 0 && [t('measure.cash'), t('fact.yuan', total('cash'))], fileRow(steps[0].transaction.recover)],
     details: h('div.case', h('table.changes', h('thead', h('tr', h('th', t('payment.payment')), h('th', t('measure.amount')))), h('tbody', steps.map(row)))) };
 }
 

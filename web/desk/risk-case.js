@@ -9,6 +9,7 @@ import { fileField, Mistake, noteField } from './fields.js';
 import { mayTake, measureLink } from './measures.js';
 import { monthWords } from './month-calendar.js';
 import { staffName } from './names.js';
+import { refusalWords } from './refusals.js';
 import { isOurs } from './tasks.js';
 import { workForm } from './work.js';
 
@@ -54,7 +55,7 @@ function partTable(month, parts) {
     const cells = [
       [
         box,
-        h('a', { href: `#/payment/${payment}` }, part.day),
+        h('a', { href: `#/payment/${payment}` }, `${part.day} · ${payment}`),
         part.after_death && h('span.warning', ` ${t('risk.dead')}`),
       ],
       part.institution,
@@ -92,6 +93,8 @@ const recovery = table =>
     title: t('risk.recover'),
     intro: t('risk.recover.intro'),
     fields: [table, fileField(), noteField()],
+    refused: (forecast, _, transaction) =>
+      new Mistake('', t('risk.refused', { payment: transaction?.recover.payment, why: refusalWords(forecast) })),
     transactions({ file }) {
       const chosen = [...table.querySelectorAll('input')].filter(box => box.checked);
       if (!chosen.length) throw new Mistake('', t('form.unchosen', { label: t('payment.payment') }));

@@ -46,8 +46,12 @@ const POLICY_GROUPS = {
 /** @param {Version} version A calendar, and what counts before any version, have always been in force. */
 export const startOf = version => Date.parse(version.effective || version.from || '') || 0;
 
+/** @type {(version: Version, time: number) => Version} An opening that has ended is none. */
+export const unlessEnded = (version, time) => (Date.parse(version.until || '') <= time ? {} : version);
+
 /** @type {(versions: Version[], time: number) => Version} */
-export const inForce = (versions, time) => versions.filter(version => startOf(version) <= time).slice(-1)[0];
+export const inForce = (versions, time) =>
+  unlessEnded(versions.filter(version => startOf(version) <= time).slice(-1)[0], time);
 
 /** @param {number|string} time Beijing time, without the zeros at its end. */
 export const moment = time => second(time).replace(/( 00:00)?:00$/, '');

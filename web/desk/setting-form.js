@@ -85,6 +85,8 @@ export function settingWork(verb, given) {
         .forEach(({ entry, field, begun }) => entry.set(after, controlOf(field).value.trim(), begun));
       if (rows.every(({ entry }) => entry.show(before) === entry.show(after)))
         throw new Mistake('', t('setting.unchanged'));
+      const clash = after.holidays?.find(day => after.workdays?.includes(day));
+      if (clash) throw new Mistake('workdays', t('setting.clash', { day: clash }));
       return [{ [verb]: after }];
     },
   };

@@ -4,7 +4,7 @@ import { h } from '../dom.js';
 import { placeOf } from '../provinces.js';
 import { nameOf, t } from '../words.js';
 import { generalVerb } from './general-words.js';
-import { entriesOf, moment, ranges, startOf } from './setting-entries.js';
+import { entriesOf, moment, ranges, startOf, unlessEnded } from './setting-entries.js';
 import { verbOf } from './steps.js';
 
 /** @typedef {import('./api.js').Version} Version */
@@ -22,7 +22,8 @@ export const scopeOf = ({ province, area: code, year, premium }) =>
 
 /** @param {Item} item */
 function changesOf({ steps, replacement }) {
-  const { before = {}, after = {} } = replacement || {};
+  const after = replacement?.after || {};
+  const before = unlessEnded(replacement?.before || {}, startOf(after));
   return entriesOf(verbOf(steps[0]))
     .filter(entry => entry.show(before) !== entry.show(after))
     .flatMap(entry => {

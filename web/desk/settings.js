@@ -93,8 +93,8 @@ function choice(code) {
   const provinces = places
     .filter(place => ['national', place.code].includes(me.office))
     .map(place => ({ value: place.code, label: nameOf(place) }));
-  const own = [...areas.keys()]
-    .filter(one => code && one.startsWith(code.slice(0, 2)))
+  const own = [...new Set([...areas.keys(), code])]
+    .filter(one => code && one.length === 6 && one.startsWith(code.slice(0, 2)))
     .map(value => ({ value, label: area(value) }));
   return (
     provinces.length > 0 &&

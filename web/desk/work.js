@@ -18,7 +18,7 @@ import { reasonOf, refusalWords } from './refusals.js';
  * @property {(values: Values) => Api.Sent<Api.Transaction>[] | Promise<Api.Sent<Api.Transaction>[]>} transactions The value `note` becomes the item's note.
  * @property {(values: Values) => Record<string, string>} [references] The bank's, by the payees' provinces.
  * @property {Record<string, string>} [fieldOf] The field that a refusal concerns, by its reason.
- * @property {(forecast: Api.Result, values: Values) => Mistake|undefined} [refused] For refusals that need more than that.
+ * @property {(forecast: Api.Result, values: Values, transaction?: Api.Transaction) => Mistake|undefined} [refused] For refusals that need more than that.
  * @property {import('./form.js').Form['changed']} [changed]
  * @property {() => void} [close] Gives the form a button to cancel it. Escape does the same.
  */
@@ -28,7 +28,7 @@ async function check(work, values) {
   const item = await draft({ transactions: await work.transactions(values), note: values.note, references: work.references?.(values) });
   if (item.may.includes('send')) return item;
   const forecast = item.steps.map(step => step.forecast).find(one => one && one.outcome !== 'OUTCOME_DONE') || /** @type {Api.Result} */ ({});
-  throw work.refused?.(forecast, values) || new Mistake(work.fieldOf?.[reasonOf(forecast)] || '', refusalWords(forecast));
+  throw work.refused?.(forecast, values, item.steps.find(step => step.forecast === forecast)?.transaction) || new Mistake(work.fieldOf?.[reasonOf(forecast)] || '', refusalWords(forecast));
 }
 
 /**

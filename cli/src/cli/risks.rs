@@ -53,7 +53,7 @@ pub async fn run(args: RisksArgs) -> Result<Exit, CliError> {
             tr!("bills"),
             tr!("institutions"),
             tr!("patients"),
-            tr!("donors"),
+            tr!("paying donors"),
         ];
         let mut table = show::table(&headings.each_ref().map(String::as_str));
         for row in rows {
@@ -79,7 +79,7 @@ fn title(ranking: Ranking) -> String {
         Ranking::Growth => tr!("growing institutions"),
         Ranking::Institution => tr!("institutions"),
         Ranking::Beneficiary => tr!("patients"),
-        Ranking::Donor => tr!("donors"),
+        Ranking::Donor => tr!("paying donors"),
         Ranking::Clerk => tr!("clerks"),
         Ranking::Deceased => tr!("bills after a death"),
     }

@@ -130,7 +130,8 @@ test('the nation opens an area, and changes single values of its settings', asyn
   /** @type {Array<[string, Record<string, string>, RegExp]>} */
   const work = [
     ['register_area', { area: '４１９９００' }, /419900/],
-    ['set_area_open', { area: '419900', from: `${tomorrow} 9:00` }, /09:00.起.*未开通\s+长期开通/s],
+    ['set_area_open', { area: '419900', from: `${tomorrow} 9:00`, until: `${year}-02-01` }, /09:00.起.*未开通\s+\d+-02-01/s],
+    ['set_area_open', { from: `${year}-03-01`, area: '419900' }, /未开通\s+长期开通/],
     ['set_tariff', { area: '419900', premium: 'PREMIUM_RESIDENT', year, effective: tomorrow, exactly: '400' }, /未设置\s+400\.00/],
     ['set_calendar', { year, holidays: `${year}-10-01～${year}-10-03` }, /10-01~.*10-03\s+普通日期\s+节假日/],
     [`set_calendar/${year}`, { holidays: `${year}-10-01~${year}-10-03，${year}年1月1日` }, /新值\s+\d+-01-01\s+普通日期/],

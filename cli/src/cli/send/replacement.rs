@@ -1,6 +1,7 @@
 //! Shows what a transaction changes in a setting, which it replaces as a whole.
 
 use super::flags::{Call, format_value};
+use crate::cli::export::line::format_stamp;
 use crate::show;
 use client::Client;
 use desk::versions::{Setting, start};
@@ -38,10 +39,12 @@ pub async fn explain(client: &Client, call: &Call) {
             to_keep.join(" ")
         ));
     }
-    if let Some(time) = replacement.later.first().and_then(start) {
+    if let Some(time) = replacement.later.first().and_then(start)
+        && let Ok(time) = node::wire::stamp_from_proto("effective", &time.into())
+    {
         show::warning(tr!(
             "a version that is scheduled for {time} will replace this one",
-            prost_types::Timestamp::from(time)
+            format_stamp(time)
         ));
     }
 }
