@@ -368,6 +368,9 @@ mod tests {
         let config = Config::gather(&flags, |_| None, None).expect("good settings");
         let settings = settings(&config).expect("good settings");
         assert_eq!((settings.node, settings.listen_api.as_str()), (32_000_001, "0.0.0.0:7701"));
-        assert_eq!(format!("{:?}", settings.state), format!("{:?}", node::state::StateSettings::default()));
+        let mut usual = node::state::StateSettings::default();
+        usual.checkpoint_transactions = staggered(usual.checkpoint_transactions, settings.node);
+        assert_eq!(format!("{:?}", settings.state), format!("{usual:?}"));
+        assert!(staggered(1_000_000, 32_000_001).abs_diff(staggered(1_000_000, 32_000_002)) > 10_000);
     }
 }

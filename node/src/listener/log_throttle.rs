@@ -70,7 +70,8 @@ mod tests {
         assert_eq!(refusals.record(address(1), "a strange certificate"), None);
         assert_eq!(refusals.record(address(1), "an expired certificate"), Some(1));
         assert_eq!(refusals.record(address(2), "a strange certificate"), Some(1));
-        let logged = (3..100_000).filter_map(|last| refusals.record(address(last), "no certificate"));
+        let logged = (3..2 * MAX_TRACKED_KEYS as u32)
+            .filter_map(|last| refusals.record(address(last), "no certificate"));
         assert_eq!(logged.count(), MAX_TRACKED_KEYS - 3 + 1, "a crowd fills neither the log nor the memory");
     }
 }
