@@ -467,6 +467,9 @@ impl LedgerClient {
     /// Refunds what a message has paid under another request id.
     async fn refund_message(&self, original: &str) -> Result<(), GatewayError> {
         let mut paid = self.payments_of_message(original).await?;
+        for payment in paid.iter().filter(|payment| !payment.reversed) {
+            self.ensure_not_recovered(payment).await?;
+        }
         paid.retain(is_outstanding);
         match &paid[..] {
             [] => Ok(()),
@@ -477,6 +480,23 @@ impl LedgerClient {
                 result => result,
             },
             _ => Err(GatewayError::invalid_field("psn_no", "不能为空：不止一名患者的结算使用了该 msgid")),
+        }
+    }
+
+    /// Fails if the agency has recovered a payment. Its settlement must then stand, even if nothing is left to refund.
+    async fn ensure_not_recovered(&self, payment: &Payment) -> Result<(), GatewayError> {
+        if fen(&payment.refunded) == 0 {
+            return Ok(());
+        }
+        let cancellation = client::v1::TrackCancellation {
+            payment: payment.payment.clone(),
+            reference: self.cancellation_name(&payment.reference),
+            step: client::v1::CancellationStep::Sent.into(),
+            ..Default::default()
+        };
+        match into_receipt(self.reader().call(cancellation).forecast().await.map(|read| read.value)) {
+            Err(error) if error.is(Reason::BillRecovered) || error.is_unreachable() => Err(error),
+            _ => Ok(()),
         }
     }
 

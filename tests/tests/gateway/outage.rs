@@ -190,7 +190,11 @@ fn a_recovered_settlement_is_neither_cancelled_nor_reversed() {
             agency.call(recover).send().await.expect("answered").done().expect("recovered");
 
             let reversal = json!({"psn_no": "PSNTEST-ID-1", "omsgid": original, "oinfno": "2207"});
-            for (infno, data) in [("2208", row.cancellation_data()), ("2601", reversal)] {
+            // This one leads to another request id. The payment is found by its reference, as it is after a day.
+            let by_reference = json!({"psn_no": "PSNTEST-ID-1", "omsgid": original, "oinfno": "2304"});
+            for (infno, data) in
+                [("2208", row.cancellation_data()), ("2601", reversal), ("2601", by_reference)]
+            {
                 let answer = send(&hospital.gateway, &message(infno, &hospital.msgid(), &data)).await;
                 assert!(answer.contains(r#""infcode":-1"#) && answer.contains("追回"), "{infno}: {answer}");
             }
