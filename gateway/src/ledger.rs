@@ -4,7 +4,7 @@ use crate::error::{GatewayError, into_receipt};
 use crate::ids::{self, MessageHash};
 use crate::message::{MoneyTransaction, SETTLEMENTS};
 use crate::{clock, trace};
-use client::v1::{Original, Payment, ReconcileRow, Settle, Settled, TrackCancellation};
+use client::v1::{Original, Payment, ReconcileRow, ReviseBill, Settle, Settled, TrackCancellation};
 use client::{Call, Caller, Client, Outcome, Payee, Reason, Receipt, RequestId, Side, Yuan};
 use std::sync::Arc;
 use std::time::Duration;
@@ -86,7 +86,7 @@ fn is_cancelled(payment: &Payment) -> bool {
             .any(|cancellation| cancellation.confirmed || cancellation.unanswered > 0)
 }
 
-/// True if the nodes do not support a transaction, because their rules are older than level 5.
+/// True if the nodes do not support a transaction, because their rules are older than it.
 fn is_unsupported(result: &Result<Outcome, client::Error>) -> bool {
     matches!(result, Err(client::Error::Malformed { field, .. }) if field.rsplit('.').next() == Some("call"))
 }
@@ -387,6 +387,15 @@ impl LedgerClient {
         trace::note(|trace| _ = trace.request_id.get_or_insert(request));
         let result = self.client.call(step).with_request_id(request).send().await;
         if is_unsupported(&result) { Ok(None) } else { into_receipt(result).map(Some) }
+    }
+
+    /// Records that a bill without a payment has no aid. Rules older than level 8 cannot.
+    pub async fn void_bill(&self, bill: String) -> Result<(), GatewayError> {
+        // The ledger stores a bill's patient only with a payment.
+        let beneficiary = "00000000-0000-4000-8000-000000000000".to_owned();
+        let zero = ReviseBill { bill, revision: 1, beneficiary, amount: "0.00".into(), ..Default::default() };
+        let result = self.client.call(zero).send().await;
+        if is_unsupported(&result) { Ok(()) } else { into_receipt(result).map(drop) }
     }
 
     /// The payments of a message, the newest first. Another patient's message may have the same id.

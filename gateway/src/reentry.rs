@@ -108,6 +108,8 @@ impl TillRow {
     async fn enter(&self, ledger: &LedgerClient) -> Result<bool, GatewayError> {
         match (self.payment(ledger).await?, &self.cancels) {
             (None, None) if !self.is_void => self.pay(ledger).await?,
+            // No money moves, but an older file cannot pay it afterwards.
+            (None, None) => return ledger.void_bill(ids::bill(&self.setl_id)).await.map(|()| false),
             (Some(payment), None) if self.is_void && !payment.reversed => {
                 ledger.under_code(&payment.institution).reverse_payment(&payment).await?;
             }

@@ -172,7 +172,12 @@ fn describe(doubt: Doubt) -> (&'static str, String) {
         Doubt::NotLost => {
             ("not_lost", tr!("the nodes know of no restore that can have lost a payment of that time"))
         }
-        Doubt::Revised => ("revised", tr!("the bill has revisions, so the platform sends it again")),
+        Doubt::Revised => (
+            "revised",
+            tr!(
+                "a newer file has called the bill void, or its platform keeps it by revisions and sends it again"
+            ),
+        ),
         Doubt::FamilyAid => (
             "family_aid",
             tr!(

@@ -24,6 +24,8 @@ enum Kept {
     /// By the cancellation X.
     Cancelled,
     Revised,
+    /// Nothing, and a file in which it is void has been entered since.
+    Void,
 }
 
 struct Case {
@@ -96,6 +98,8 @@ const CASES: &[Case] = {
         listed("a cancellation of an unknown settlement", Nothing, &["X -50 of=A"], "settlement_missing"),
         listed("a settlement in the future", Nothing, &["A 50 day=2098-01-05"], "not_lost"),
         listed("a bill of a platform that calls the ledger", Kept::Revised, &["X -200 of=A"], "revised"),
+        entered("a void settlement of the lost time", Kept::Void, &["A 200 valid=0"], 0, 0),
+        listed("an older file after a newer one", Kept::Void, &["A 200"], "revised"),
         listed("a lost quota", Nothing, &["A 301"], "REASON_NOT_COVERED"),
         listed("a lost binding", Nothing, &["A 50 card=other"], "REASON_PERSON_UNKNOWN"),
     ]
@@ -114,7 +118,7 @@ async fn prepare(one: &SingleNode, number: usize, kept: Kept) -> String {
     let relation = proposed.relation().expect("a relation").to_owned();
     one.done(his.accept_relation(&relation)).await;
     one.done(hers.set_quota(&relation, yuan("300.00"))).await;
-    if kept == Kept::Nothing {
+    if matches!(kept, Kept::Nothing | Kept::Void) {
         return relation;
     }
 
@@ -196,6 +200,10 @@ async fn what_is_proved_lost_is_entered_once_and_the_rest_is_listed() {
 
     for (number, (case, relation)) in CASES.iter().zip(&relations).enumerate() {
         eprintln!("{}", case.name);
+        if case.kept == Kept::Void {
+            write_rows(&file, number, &["A 200 valid=0"], &today(&new));
+            reenter(&[]).await.done("rows entered again: 0");
+        }
         write_rows(&file, number, case.rows, &today(&new));
         assert!(!reenter(&["--dry-run"]).await.out.contains("claims from the patient"));
         for entered in [case.entered, 0] {

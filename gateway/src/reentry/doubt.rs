@@ -22,7 +22,7 @@ pub enum Doubt {
     NotLost,
     /// The platform may have paid the aid by itself.
     FamilyAid,
-    /// A platform keeps it by revisions.
+    /// A platform keeps it by revisions, or an earlier run has found it void.
     Revised,
 }
 
@@ -39,7 +39,8 @@ pub(super) async fn about(client: &Client, rows: &[&TillRow]) -> Result<Option<D
     let ledger = first.ledger(client);
     let payment = first.payment(&ledger).await?;
     ledger.check_access().await?;
-    if client.is_revised(&first.institution, ids::bill(first.bill().1)).await?.value {
+    let is_void = payment.is_none() && rows.iter().any(|row| row.is_void && row.cancels.is_none());
+    if !is_void && client.is_revised(&first.institution, ids::bill(first.bill().1)).await?.value {
         return Ok(Some(Doubt::Revised));
     }
     if let Some(payment) = payment {
