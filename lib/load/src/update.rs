@@ -23,6 +23,8 @@ use crate::check::CheckedFile;
 use crate::observer::Observer;
 use crate::output::{name_taken, write_rejects};
 use crate::sorter::ExternalSorter;
+use client::v1::transaction::Call;
+use client::{Outcome, Reason};
 use runtime::{CliError, Exit};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -98,6 +100,23 @@ pub struct UpdatePlan {
 }
 
 impl UpdatePlan {
+    /// Fails if the plan would change persons from a file that is older than the agency's last export.
+    pub async fn check_age(&self, update: &Update<'_>) -> Result<(), CliError> {
+        if self.tally.changed == 0 || !update.agency.has_level(ledger::level::EXPORT_REPORTS) {
+            return Ok(());
+        }
+        match update.agency.forecast(update.export_report()).await? {
+            Outcome::Refused(refused) if refused.reason == Reason::EffectiveInPast => {
+                let path = update.book.path.display();
+                let message = tr!("{} is older than your last export; nothing was sent", path);
+                Err(CliError::new(Exit::Differs, message)
+                    .because(tr!("it was saved more than 20 hours earlier, and would undo later changes"))
+                    .next(tr!("export the persons again. If these rows are current, save the file anew")))
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// Fails if the plan ends more insurances than `max_ended`, or else than is plausible. The relations that end with
     /// them would not come back with a corrected file.
     pub async fn check_endings(&self, update: &Update<'_>, max_ended: Option<u64>) -> Result<(), CliError> {
@@ -179,14 +198,18 @@ impl Update<'_> {
         if !self.agency.has_level(ledger::level::EXPORT_REPORTS) || tally.rejected * 2 > tally.rows() {
             return Ok(());
         }
-        let written_at = Some(self.book.written_at().unwrap_or_else(host::clock::time_of_day).into());
-        let call = client::v1::transaction::Call::ReportExport(client::v1::ReportExport { written_at });
-        match self.agency.submit(vec![(0, call)]).await?.pop() {
-            Some((_, Err(refused))) => {
+        match self.agency.submit(vec![(0, self.export_report())]).await?.pop() {
+            // An outdated file has changed nothing, and the ledger keeps the time of the newer one.
+            Some((_, Err(refused))) if refused.reason != Reason::EffectiveInPast => {
                 Err(CliError::new(Exit::Refused, crate::agency::describe_refusal(&refused)))
             }
             _ => Ok(()),
         }
+    }
+
+    fn export_report(&self) -> Call {
+        let written_at = self.book.written_at().unwrap_or_else(host::clock::time_of_day);
+        Call::ReportExport(client::v1::ReportExport { written_at: Some(written_at.into()) })
     }
 
     fn report(

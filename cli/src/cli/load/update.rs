@@ -68,7 +68,10 @@ async fn compare_and_send(
     output: Output,
 ) -> Result<UpdateReport, CliError> {
     let plan = update.compare().await?;
-    let plausible = plan.check_endings(update, options.max_ended).await;
+    let plausible = match plan.check_age(update).await {
+        Ok(()) => plan.check_endings(update, options.max_ended).await,
+        outdated => outdated,
+    };
     if options.dry_run {
         let report = update.dry_run(plan, |person| {
             print_person(&person, output);

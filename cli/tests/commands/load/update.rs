@@ -7,6 +7,7 @@ use crate::program::{CommandOutput, HANG_TIMEOUT, Secured, spawn, start_single_n
 use client::{Caller, Insurance, InsuranceStatus, Kinship, v1};
 use serde_json::{Value, json};
 use std::fs;
+use std::time::Duration;
 
 const HEADINGS: &str = "证件号码,险种,统筹区,参保状态,是否退休,死亡日期\n";
 const KNOWN_ONLY: &[&str] = &["--known-only"];
@@ -276,5 +277,26 @@ async fn a_platforms_daily_changes_need_nobody_unless_a_row_is_ambiguous() {
     };
     load(&ends(22)).await.failed(8, "the limit is 11");
     assert_eq!(load(&ends(21)).await.json(0)["changes"], json!({ "terminated": 11 }));
+    secured.cluster.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn yesterdays_export_does_not_undo_todays() {
+    let secured = Secured::with_employees(1).await;
+    secured.update("32", "TEST-1,310,320500,停保,,\n", KNOWN_ONLY).await.done("");
+    let [file, key] = ["yesterday.csv", "key"].map(|name| secured.path(name));
+    let load = async |status: &str, hours_ago: u64| {
+        fs::write(&file, format!("{HEADINGS}TEST-1,310,320500,{status},,\n")).expect("written");
+        let opened = fs::File::open(&file).expect("opened");
+        let written = opened.metadata().and_then(|metadata| metadata.modified()).expect("a time");
+        opened.set_modified(written - Duration::from_secs(hours_ago * 3_600)).expect("made old");
+        secured.run("32", &["load", "persons", &file, "--person-key", &key, "--update"]).await
+    };
+
+    load("正常", 24).await.failed(8, "is older than your last export");
+    assert_eq!(secured.facts("TEST-1").await, "310 320500 Stopped");
+    load("停保", 24).await.done("");
+    load("正常", 1).await.done("");
+    assert_eq!(secured.facts("TEST-1").await, "310 320500 Normal");
     secured.cluster.node.shutdown().await;
 }

@@ -4,12 +4,15 @@ use super::{RuleResult, Verb, ensure, is_agency};
 use crate::command::Caller;
 use crate::decision::{Events, Refusal};
 use crate::level;
-use crate::stamp::Stamp;
+use crate::stamp::{HOUR_MS, Stamp};
 use crate::state::State;
 use serde::{Deserialize, Serialize};
 
-/// Notes the time of an export, so that every node can tell when the next one is late. No rule depends on it (rule
-/// `person-export`).
+/// The files of one day may be loaded in any order, such as the parts of an export and its corrected rows.
+const SAME_DAY_MS: u64 = 20 * HOUR_MS;
+
+/// Notes the time of an export, so that every node can tell when the next one is late, and a loader that its file is
+/// outdated. No other rule depends on it (rule `person-export`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReportExport {
     /// The time at which the file was written. One in the future counts as now.
@@ -31,9 +34,12 @@ impl Verb for ReportExport {
             Caller::Province(code) => ensure(state.provinces.get(code).is_some(), Refusal::ProvinceUnknown)?,
             _ => {}
         }
+        // Ledger time may have been set back since.
+        let newest = state.exports.get(*caller).map_or(self.written_at, |newest| *newest).min(state.now);
+        ensure(self.written_at.plus_ms(SAME_DAY_MS) >= newest, Refusal::EffectiveInPast)?;
 
         // From here on the report must succeed.
-        state.exports.set(*caller, self.written_at.min(state.now));
+        state.exports.set(*caller, self.written_at.min(state.now).max(newest));
         Ok(Events::new())
     }
 }

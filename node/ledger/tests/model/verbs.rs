@@ -3,7 +3,7 @@
 use super::rights::{is_agency, is_counter_verb, kind_may_send};
 use super::{Model, RuleResult, level};
 use ledger::rules::*;
-use ledger::stamp::Month;
+use ledger::stamp::{Month, Stamp};
 use ledger::{Area, Call, Caller, Event, Fen, Position, RefundId, Refusal, Transaction};
 
 /// A clearing line.
@@ -180,7 +180,11 @@ impl Model {
                 Caller::Agency(area) if !self.areas.contains_key(area) => Err(Refusal::AreaUnknown),
                 Caller::Province(code) if !self.provinces.contains_key(code) => Err(Refusal::ProvinceUnknown),
                 _ => {
-                    self.exports.insert(*caller, written_at.min(self.now));
+                    let known = self.exports.get(caller).map_or(0, |known| known.0.min(self.now.0));
+                    if known.saturating_sub(written_at.0) > 20 * 3_600_000 {
+                        return Err(Refusal::EffectiveInPast);
+                    }
+                    self.exports.insert(*caller, Stamp(written_at.0.clamp(known, self.now.0)));
                     Ok(Vec::new())
                 }
             },
