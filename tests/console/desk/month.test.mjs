@@ -175,7 +175,6 @@ test('the tab of the open page asks for it again', () => follow(jiangsu.finance,
 test('both sides download their files, which agree with their pages after the advance', async () => {
   await bothRead({ paid: 0, unconfirmed: 950, received: 0 });
   const { finance } = jiangsu, stem = `gongji-${MONTH}-32`;
-  assert.match(await finance.text('main'), /向定点医药机构拨付之后，月结才算完成/);
   const order = await download(finance, '下载付款单'), archive = await download(finance, '下载全部文件');
   assert.deepEqual([order.name, archive.name], [`${stem}-order.xlsx`, `${stem}.zip`]);
   const files = unzip(archive.content);
@@ -187,13 +186,21 @@ test('both sides download their files, which agree with their pages after the ad
   assert.deepEqual(readdirSync(join(path('items-32'), 'statements')), []);
 });
 
+test('paying the hospitals is the last task, with its total and its sheet', async () => {
+  const { finance } = jiangsu;
+  await look(finance);
+  await finance.page.locator('.payees', { hasText: '向定点医药机构拨付 200.50' }).waitFor();
+  assert.ok('拨付' in sheetsOf((await download(finance, '下载拨付表')).content));
+  await finance.inspect('month-payees');
+});
+
 test('a download that fails says why on the page', async () => {
   const { finance } = jiangsu, folder = join(path('items-32'), 'statements');
   rmdirSync(folder);
   writeFileSync(folder, '');
   await finance.press('下载对账单');
   await finance.page.locator('.downloads [data-state=failed]').waitFor();
-  assert.match(await finance.text('.downloads output'), /下载未成功。经办台无法写入文件/);
+  assert.match(await finance.text('.shown .downloads output'), /下载未成功。经办台无法写入文件/);
   await finance.inspect('month-download-failed');
   rmSync(folder);
 });
@@ -219,7 +226,6 @@ test('a month with more lines than an item takes is confirmed in parts, each wit
 test('a disputed line is left out of the waiting confirmation', async () => {
   const { finance, approver } = jiangsu;
   await look(finance);
-  await finance.page.locator('.payees', { hasText: '向定点医药机构拨付 200.50' }).waitFor();
   await follow(finance, '全部确认', '全部清算项');
   assert.match(await finance.answer(), /4 项[^]*不能撤销[^]*应付河南\s+2\s+950\.00\s+应收河南\s+1\s+120\.50\s+江苏省内\s+1\s+80\.00/);
   await finance.inspectBoth('month-confirm', () => finance.answer());
@@ -341,7 +347,7 @@ test('a city sees and downloads only its own lines, and nobody gets buttons that
   for (const clerk of [city, viewer, jiangsu.approver]) {
     assert.match(await look(clerk), /应付[^]*河南/);
     assert.equal(await clerk.page.locator('[data-action]').count(), 0);
-    assert.equal(await clerk.page.locator('.downloads').count(), clerk === viewer ? 0 : 1);
+    assert.equal(await clerk.page.locator('.downloads').count(), clerk === viewer ? 0 : 2);
     assert.match(await look(clerk, `month/${MONTH}/pay/32/41`), /无权/);
   }
   assert.equal(await refusalOf(viewer, 'order.xlsx'), '403 WRONG_ROLE');
