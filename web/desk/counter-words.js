@@ -15,7 +15,7 @@ import { weServe, served } from './tasks.js';
 /** @typedef {Pick<Api.Relation, 'relation'|'donor'|'beneficiary'|'kinship'>} Parties */
 
 /** An item is shown without a record for which the ledger needs longer than this. */
-const PATIENCE_MS = 3000;
+export const PATIENCE_MS = 3000;
 
 /** @type {<Path extends string>(path: Path) => Promise<Partial<Api.AnswerTo<Path>>>} Empty if the ledger does not answer. */
 export const lookUp = path => /** @type {Promise<any>} */ (Promise.race([get(path).catch(() => ({})), new Promise(done => setTimeout(done, PATIENCE_MS, {}))]));

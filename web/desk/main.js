@@ -63,6 +63,7 @@ function showWho() {
   put(name, me.name || me.login);
   put(post, `${officeName(me.office)} · ${me.roles.map(role => t(`job.${role}`)).join(t('list.comma'))}`);
   name.title = me.login;
+  post.title = post.textContent;
   put(count, me.inbox || '');
   document.querySelector('[data-page=inbox]')?.append(count);
 }

@@ -22,9 +22,9 @@ const isClerk = name => name.startsWith('staff/');
 /** @param {string} name An institution, a clerk or a person. */
 export const partyName = name => (isInstitution(name) ? name : isClerk(name) ? staffName(name) : short(name));
 
-/** @type {(month: string, name: string) => Element|string} Leads to all work of a clerk. */
-const clerkLink = (month, name) =>
-  name ? h('a.link', { href: `#/office/${month}/${name.split('/')[2]}` }, staffName(name)) : '–';
+/** @type {(month: string, name: string, label?: string) => Element|string} Leads to all work of a clerk. */
+const clerkLink = (month, name, label) =>
+  name ? h('a.link', { href: `#/office/${month}/${name.split('/')[2]}` }, label || staffName(name)) : '–';
 
 /** @param {Api.AidPart} part Only the office that was paid can. */
 const mayRecover = part => mayTake('recover') && isOurs(part.area);
@@ -108,7 +108,7 @@ export async function casePage(month, ranking, name) {
   const { parts, count, amount } = await request(`/desk/risks/${month}/${ranking}/${name}`, {}, REPORT_MS);
   const table = partTable(month, parts);
   const measure = isClerk(name)
-    ? clerkLink(month, name)
+    ? clerkLink(month, name, t('risk.work'))
     : measureLink('suspend', name, t(isInstitution(name) ? 'risk.suspend.institution' : 'risk.suspend.person'));
   return h(
     'div.listing',

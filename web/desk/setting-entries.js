@@ -128,12 +128,21 @@ const openingEntry = () => ({
   name: 'until',
   label: t('setting.opening'),
   hint: t('setting.opening.hint'),
-  show: ({ from, until }) => (!from ? t('setting.closed') : until ? moment(until) : t('setting.open')),
+  show: ({ from, until }) =>
+    !from ? t('setting.closed') : until ? t('setting.until', { time: moment(until) }) : t('setting.open'),
   text: ({ until }) => (until ? moment(until) : ''),
   set(version, text) {
     version.until = text ? timeOf('until', text) : undefined;
   },
 });
+
+/** @param {Version} version */
+function hasClosedHours(version) {
+  const [from, until] = ['closed_from_minute', 'closed_until_minute'].map(
+    name => valueOf(version, { path: ['policy', name] }) || 0,
+  );
+  return from !== until;
+}
 
 /** @type {(field: import('./api.js').Described) => Entry} A switch, an amount, a count, a duration or a time of day. */
 function plainEntry(field) {
@@ -142,6 +151,7 @@ function plainEntry(field) {
   const unit = name.endsWith('window_ms') ? 'day' : name.endsWith('_ms') ? 'minute' : form === 'amount' ? 'yuan' : '';
   const factor = { day: DAY_MS, minute: MINUTE_MS, yuan: 1, '': 1 }[unit];
   const isClock = name.endsWith('_minute');
+  const isPause = name.startsWith('policy.closed_');
   const isLimit = /raises_per_day|raise_max|refund_days/.test(name);
   const followsPolicy = isLimit && path[0] === 'terms';
   const words = labelOf(field).replace(/^.* \/ |（(毫秒|当日分钟)）| ms$| minute$/g, '');
@@ -170,9 +180,14 @@ function plainEntry(field) {
     text,
     isSwitch: form === 'bool',
     label: words[0].toUpperCase() + words.slice(1) + (unit && t(`setting.in.${unit}`)),
-    hint: isLimit ? t(followsPolicy ? 'setting.follows.hint' : 'setting.limit') : undefined,
+    hint: isLimit
+      ? t(followsPolicy ? 'setting.follows.hint' : 'setting.limit')
+      : isPause
+        ? t('setting.pause.hint')
+        : undefined,
     show(version) {
       const shown = text(version);
+      if (isPause && !hasClosedHours(version)) return t('setting.unpaused');
       if (form === 'bool') return t(shown === 'true' ? 'general.yes' : 'general.no');
       return form === 'amount' && fen(shown) ? money(shown) : shown || t('setting.follows');
     },

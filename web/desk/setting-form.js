@@ -38,7 +38,13 @@ export function settingWork(verb, given) {
     given[keys.indexOf(name)] || (name === 'province' && me.office.length === 2 ? me.office : undefined);
   const naming = (catalogue.get(verb)?.fields || [])
     .filter(({ path }) => [...keys, date].includes(path[0]))
-    .map(field => fieldFor(field, { value: present(field.path[0]), mayBeEmpty: false }));
+    .map(field =>
+      fieldFor(field, {
+        value: present(field.path[0]),
+        mayBeEmpty: false,
+        ...(field.path[0] === date && { label: t('setting.date') }),
+      }),
+    );
   const groups = groupsOf(verb).map(({ title, entries }) => ({ title, rows: entries.map(rowOf) }));
   const rows = groups.flatMap(group => group.rows);
   /** @type {() => Record<string, string>} */

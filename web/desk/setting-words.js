@@ -18,7 +18,7 @@ export const scopeOf = ({ province, area: code, year, premium }) =>
     premium && t(`setting.${premium}`),
   ]
     .filter(Boolean)
-    .join(' ');
+    .join(' · ');
 
 /** @param {Item} item */
 function changesOf({ steps, replacement }) {

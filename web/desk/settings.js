@@ -9,6 +9,7 @@ import { catalogue, me, versionsOf, worksAs } from './api.js';
 import { selectField } from './fields.js';
 import { plainForm } from './form.js';
 import { go } from './orders.js';
+import { otherPage } from './other.js';
 import { groupsOf, inForce, moment, SETTINGS, startOf } from './setting-entries.js';
 import { scopeOf } from './setting-words.js';
 
@@ -41,7 +42,7 @@ async function cardsOf(verb, keys, title = t(`setting.${verb}`)) {
         mayEdit &&
           h(
             'a.link',
-            { href: `#/other/${verb}${address}`, 'aria-label': `${t('setting.edit')} ${group.title || title}` },
+            { href: `#/settings/${verb}${address}`, 'aria-label': `${t('setting.edit')} ${group.title || title}` },
             t('setting.edit'),
           ),
       ),
@@ -112,8 +113,10 @@ function choice(code) {
   );
 }
 
-/** @type {import('../frame.js').Page} The address may have a province or an area. */
-export async function settingsPage([given = '']) {
+/** @type {import('../frame.js').Page} The address may have a province or an area, or else names a setting's form. */
+export async function settingsPage(address, frame) {
+  const [given = ''] = address;
+  if (Object.keys(SETTINGS).includes(given)) return otherPage(address, frame);
   const code = /^\d\d(\d{4})?$/.test(given) ? given : me.office.replace('national', '');
   const province = code.slice(0, 2);
   const years = [0, 1].map(ahead => Number(day(now()).slice(0, 4)) + ahead);
@@ -130,5 +133,5 @@ export async function settingsPage([given = '']) {
       years.map(year => cardsOf('set_calendar', { year }, t('setting.year', { year }))),
     ),
   ]);
-  return h('div.listing', answer(t('setting.title'), t('setting.more')), choice(code), parts);
+  return h('div.listing.settings', answer(t('setting.title'), t('setting.more')), choice(code), parts);
 }

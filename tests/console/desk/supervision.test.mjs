@@ -48,7 +48,8 @@ before(async () => {
     { caller, credit_account: { person: owner, amount: '52000.00', period: LAST_MONTH } },
     { caller: { province: '41' }, register_institution: { institution: PHARMACY, kind: 'INSTITUTION_KIND_PHARMACY', area: AREA, wallet_open: true } });
   await goTo(Date.now());
-  Object.assign(STAFF, { 'gao.jun': { name: '高军', office: '41', role: 'approver' }, 'qian.yu': { name: '钱宇', office: '410300', role: 'auditor' } });
+  Object.assign(STAFF, { 'gao.jun': { name: '高军', office: '41', role: 'approver' }, 'qian.yu': { name: '钱宇', office: '410300', role: 'auditor' },
+    'tang.xin': { name: '唐欣', office: '41', role: ['counter', 'finance', 'approver', 'auditor'] } });
   await openOffices('41', 'national');
 
   // This desk has no threshold for gifts.
@@ -73,7 +74,7 @@ test('a supervisor finds the case, its clerk and all her work', async () => {
   await supervisor.sees(/liu\.yang：/);
   assert.match(await supervisor.text('.case'), /P41010000001.*配偶.*30,000\.00/s);
   await supervisor.inspectBoth('case');
-  await supervisor.press('河南郑州 liu.yang');
+  await supervisor.press('查看该经办人的业务');
   await supervisor.sees('业务台账');
   assert.equal(await supervisor.page.locator('.items tbody tr').count(), 14);
   await supervisor.inspectBoth('office');
@@ -116,10 +117,87 @@ test('he suspends the pharmacy, and recovers the payments of its case in one ite
   await supervisor.press(PHARMACY);
   await supervisor.page.locator(`[value="${payments[2]}"]`).uncheck();
   await supervisor.fill('案号', 'JC-1');
-  await finish(supervisor, colleague, 'recover', /追回 49,900\.00/);
+  await finish(supervisor, colleague, 'recover', /追回 49,900\.00.*JC-1.*P41010000001.*2 笔/s);
   assert.deepEqual(payments.map(payment => query('payment', payment).payment.refunded), ['30000.00', '19900.00', '0.00']);
   assert.equal(query('relation', relation).relation.unused, '0.00');
   await Promise.all([supervisor.close(), colleague.close()]);
+});
+
+test('the approver of many recoveries sees their institutions, days and patients on one screen', async () => {
+  const donor = randomUUID(), patients = [randomUUID(), randomUUID(), randomUUID()], caller = { agency: AREA };
+  const pharmacies = [2, 3, 4, 5, 6].map(number => `P4101000000${number}`);
+  submit(...[donor, ...patients].map(person => ({ caller, enrol_person: { person, insurance: 'INSURANCE_EMPLOYEE', area: AREA } })),
+    { caller, credit_account: { person: donor, amount: '9000.00', period: LAST_MONTH } },
+    ...pharmacies.map(institution =>
+      ({ caller: { province: '41' }, register_institution: { institution, kind: 'INSTITUTION_KIND_PHARMACY', area: AREA, wallet_open: true } })));
+  const relations = submit(...patients.map(beneficiary => ({ caller, propose_relation: { donor, beneficiary, kinship: 'KINSHIP_CHILD' } })));
+  submit(...relations.map(one => ({ caller, set_quota: { relation: one, amount: '3000.00' } })));
+  // The last pharmacy takes the most.
+  const bills = Array.from({ length: 120 }, (_, at) => ({ beneficiary: patients[at % 3], institution: pharmacies[at % 5], amount: `${1 + at % 5}0.00` }));
+  const paid = submit(...bills.map(settle => ({ caller: { institution: settle.institution }, settle })));
+  const today = dayAt(Date.parse(query('payment', paid[119]).payment.at));
+
+  const maker = await signIn('guo.wei'), checker = await signIn('tang.xin');
+  await maker.visit(`risks/${today.slice(0, 7)}/donor/${donor}`);
+  await maker.page.locator('[name=file]').fill('JC-2');
+  await maker.press('下一步');
+  await maker.answer();
+  await maker.page.getByRole('button', { name: '提交复核' }).click();
+  await maker.sees('待复核');
+  const address = new URL(maker.page.url()).hash.slice(2);
+  await maker.close();
+
+  // A payment that cannot be read is not left out silently.
+  const lost = `**/v1/payments/${paid[119]}`;
+  await checker.page.route(lost, (/** @type {any} */ route) => route.fulfill({ status: 503, json: {} }));
+  await checker.visit(address);
+  assert.match(await checker.text('.preview'), /机构/);
+  await checker.page.locator('.preview .warning', { hasText: /1.笔结算.*未能读取/ }).waitFor();
+  assert.doesNotMatch(await checker.text('.preview .facts'), /P4101/);
+  await checker.page.unroute(lost);
+
+  await checker.visit(address);
+  await checker.page.locator('.preview .facts', { hasText: 'P4101' }).waitFor();
+  assert.match(await checker.text('.preview .facts'),
+    new RegExp(`JC-2.*P41010000006、P41010000005、P41010000004 等 5 家.*120 笔.*3 名.*${today}.*3,600\\.00`, 's'));
+  const rows = await checker.page.locator('.preview tbody tr').allInnerTexts();
+  assert.deepEqual(rows.map((/** @type {string} */ row) => row.split(/\s+/).join(' ')).sort(),
+    bills.map((bill, at) => `${paid[at]} ${today} ${bill.beneficiary.slice(0, 8)}…${bill.beneficiary.slice(-4)} ${bill.institution} ${bill.amount}`).sort());
+  await checker.inspectBoth('recover-many-approval');
+  for (const name of ['复核通过', '退回']) {
+    const { y, height } = await checker.page.getByRole('button', { name }).boundingBox();
+    assert.ok(y + height <= 768, `${name} needs scrolling`);
+  }
+  await checker.page.getByRole('button', { name: '复核通过' }).click();
+  await checker.sees('已办理');
+  assert.match(await checker.text('.slip'), /JC-2.*等 5 家.*120 笔.*3,600\.00/s);
+  await checker.inspect('recover-many-slip');
+  await checker.close();
+});
+
+test('a login with every role sees all its tabs whole', async () => {
+  const clerk = await signIn('tang.xin');
+  for (const lang of ['zh', 'en']) {
+    for (const width of [1366, 1024, 800]) {
+      await clerk.page.setViewportSize({ width, height: 768 });
+      const { tabs, clipped, rows } = await clerk.page.evaluate(() => {
+        // The widest count that an inbox is likely to have.
+        document.querySelector('.tabs .count')?.replaceChildren('99');
+        const links = [...document.querySelectorAll('.tabs a:not([hidden])')];
+        const isClipped = (/** @type {Element} */ part) => {
+          const { left, right, top, bottom } = part.getBoundingClientRect();
+          return [left + 1, right - 1].some(x => !part.contains(document.elementFromPoint(x, (top + bottom) / 2)));
+        };
+        return { tabs: links.length, rows: new Set(links.map(link => link.getBoundingClientRect().top)).size,
+          clipped: [...links, ...document.querySelectorAll('.top > button')].filter(isClipped).map(part => part.textContent) };
+      });
+      assert.deepEqual({ tabs, clipped }, { tabs: 11, clipped: [] }, `${lang} at ${width}`);
+      if (width === 1366) assert.equal(rows, 1, lang);
+      await clerk.inspect(`all-tabs-${width}`);
+    }
+    await clerk.switchLanguage();
+  }
+  await clerk.close();
 });
 
 test('the nation opens an area, and changes single values of its settings', async () => {
@@ -130,7 +208,7 @@ test('the nation opens an area, and changes single values of its settings', asyn
   /** @type {Array<[string, Record<string, string>, RegExp]>} */
   const work = [
     ['register_area', { area: '４１９９００' }, /419900/],
-    ['set_area_open', { area: '419900', from: `${tomorrow} 9:00`, until: `${year}-02-01` }, /09:00.起.*未开通\s+\d+-02-01/s],
+    ['set_area_open', { area: '419900', from: `${tomorrow} 9:00`, until: `${year}-02-01` }, /09:00.起.*未开通\s+开通至.\d+-02-01/s],
     ['set_area_open', { from: `${year}-03-01`, area: '419900' }, /未开通\s+长期开通/],
     ['set_tariff', { area: '419900', premium: 'PREMIUM_RESIDENT', year, effective: tomorrow, exactly: '400' }, /未设置\s+400\.00/],
     ['set_calendar', { year, holidays: `${year}-10-01～${year}-10-03` }, /10-01~.*10-03\s+普通日期\s+节假日/],
@@ -140,7 +218,7 @@ test('the nation opens an area, and changes single values of its settings', asyn
     ['set_policy', { effective: tomorrow, 'policy.hold_ms': '45' }, /已排定的版本将在.*03-01.*30\s+45/s],
   ];
   for (const [address, fields, will] of work) {
-    await maker.visit(`other/${address}`);
+    await maker.visit(`${address.startsWith('set_') ? 'settings' : 'other'}/${address}`);
     // The form has begun with a version.
     if (/policy|\//.test(address)) await maker.page.waitForFunction(() => [...document.querySelectorAll('input')].filter(one => one.value).length > 1);
     for (const [name, value] of Object.entries(fields)) {
@@ -154,7 +232,12 @@ test('the nation opens an area, and changes single values of its settings', asyn
   assert.equal(query('calendar', year).calendar.holidays.length, 4);
   await maker.visit('settings/419900');
   assert.match(await maker.text('main'), /400\.00.*单次额度上限（元）\s+不限\s+\d+-03-01.起：2,000\.00/s);
+  assert.match(await maker.text('main'), /停办额度开始\s+不停办/);
   await maker.inspectBoth('settings');
+  await maker.press('修改');
+  await maker.page.locator('.editing').waitFor();
+  assert.equal(await maker.text('.tabs [aria-current]'), '参数');
+  await maker.inspect('set_area_terms');
   await Promise.all([maker.close(), checker.close()]);
 });
 
