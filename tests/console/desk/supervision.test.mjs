@@ -147,11 +147,13 @@ test('the approver of many recoveries sees their institutions, days and patients
   const address = new URL(maker.page.url()).hash.slice(2);
   await maker.close();
 
-  // A payment that cannot be read is not left out silently.
+  // The page does not wait for a slow payment, and one that cannot be read is not left out silently.
   const lost = `**/v1/payments/${paid[119]}`;
-  await checker.page.route(lost, (/** @type {any} */ route) => route.fulfill({ status: 503, json: {} }));
+  await checker.page.route(lost, async (/** @type {any} */ route) => {
+    await checker.page.locator('.preview', { hasText: '正在读取' }).waitFor();
+    await route.fulfill({ status: 503, json: {} });
+  });
   await checker.visit(address);
-  assert.match(await checker.text('.preview'), /机构/);
   await checker.page.locator('.preview .warning', { hasText: /1.笔结算.*未能读取/ }).waitFor();
   assert.doesNotMatch(await checker.text('.preview .facts'), /P4101/);
   await checker.page.unroute(lost);
