@@ -138,7 +138,12 @@ impl Auditor<'_, '_> {
                 };
                 let slot: (PersonNo, Premium, u16) = (record.beneficiary, premium, year);
                 let taken = state.premiums.get(slot) == Some(number);
-                usage == record.usage && record.home == record.area && taken != record.unrefunded().is_zero()
+                // Another area of the province may present the premium of a provisional insurance.
+                let is_presented = state.rule_level() >= crate::level::BILL_REVISIONS
+                    && record.home.province() == record.area.province()
+                    && record.bill().is_some();
+                let is_paid_to_insurer = record.home == record.area || is_presented;
+                usage == record.usage && is_paid_to_insurer && taken != record.unrefunded().is_zero()
             }
         };
         let message = "the use or the area is not the payee's, or a premium was paid twice";

@@ -45,8 +45,12 @@ impl Sender {
                 Payee::Premium(premium, year) => (Caller::Agency(paid.area), Some(premium), year),
             };
         } else if let Some(insured) = model.persons.get(&params.beneficiary).filter(|_| kind_pick > 220) {
-            caller =
-                Caller::Agency(if area_pick < 200 { insured.area } else { super::world::area(area_pick) });
+            let own_share = if insured.life.provisional.is_some() { 30 } else { 200 };
+            caller = Caller::Agency(if area_pick < own_share {
+                insured.area
+            } else {
+                super::world::area(area_pick)
+            });
             params.premium = Some(if bill_pick < 128 { Premium::Resident } else { Premium::Care });
             params.year = model.now.month().year + u16::from(step_pick % 2);
         }
