@@ -138,6 +138,14 @@ impl Book {
         self.opened.modified
     }
 
+    /// True for a text whose last line has no end.
+    pub(crate) fn ends_within_line(&self) -> Result<bool, CliError> {
+        let mut end = [0; 2];
+        let read = self.file.read_exact_at(&mut end, self.opened.bytes.saturating_sub(2));
+        read.map_err(|error| self.read_error(error.to_string()))?;
+        Ok(self.format != FileFormat::Workbook && !end.iter().any(|byte| b"\r\n".contains(byte)))
+    }
+
     /// Begins a pass over the rows.
     pub fn rows(&self) -> Result<BookRows, CliError> {
         let limit = RowLimit::default();
@@ -207,6 +215,11 @@ impl BookRows {
     /// The line of the current row, from 1.
     pub fn line(&self) -> u64 {
         self.table.line()
+    }
+
+    /// True if the row has fewer cells than there are headings.
+    pub(crate) fn is_short(&self) -> bool {
+        self.table.row().len() < self.table.headings().len()
     }
 
     /// True if there is a column with this name.

@@ -21,6 +21,8 @@ pub struct CheckedFile {
     duplicates: Arc<Vec<Duplicate>>,
     /// True if most rows with Chinese are GB18030.
     pub(crate) has_gbk: bool,
+    /// The number of the first row that lacks cells, from 1.
+    first_short_row: Option<u64>,
 }
 
 /// The amounts that cannot be read.
@@ -71,6 +73,9 @@ impl CheckedFile {
         while rows.advance()? {
             checked.count += 1;
             progress.set(checked.count);
+            if rows.is_short() {
+                checked.first_short_row.get_or_insert(checked.count);
+            }
             match rows.is_gbk() {
                 Some(true) => gbk_majority += 1,
                 Some(false) => gbk_majority -= 1,
@@ -103,6 +108,17 @@ impl CheckedFile {
                 self.unreadable.get_or_insert(UnreadableAmounts { count: 0, first_line: line }).count += 1
             }
         }
+    }
+
+    /// Fails if the file ends in the middle of a row, as after a broken transfer. The row that it lacks may be the
+    /// successor of an insurance that it ends.
+    pub fn check_not_cut(&self, book: &Book) -> Result<(), CliError> {
+        if self.count < 2 || self.first_short_row != Some(self.count) || !book.ends_within_line()? {
+            return Ok(());
+        }
+        let message = tr!("{} ends in the middle of a row; nothing was sent", book.path.display());
+        Err(CliError::new(Exit::Differs, message)
+            .next(tr!("copy the file again. If it is complete, end its last line with a line break")))
     }
 
     /// Fails if the number of rows or their sum in fen differs from the one that is given.

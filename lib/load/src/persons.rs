@@ -6,6 +6,7 @@ use crate::book::cells::{PERSON, YES_OR_NO};
 use crate::row::{LoadRow, ReadRow, Verdict};
 use client::v1::transaction::Call;
 use client::{Insurance, InsuranceStatus as Status, Reason, v1};
+use ledger::rules::insurer::Present;
 use provinces::areas;
 use runtime::CliError;
 use uuid::Uuid;
@@ -194,9 +195,19 @@ impl PersonRow {
             agency.scope.insures(person)
                 && (is_in_force || self.names_area_of(person) && person.insurance() == self.insurance)
         };
+        let is_between_jobs = agency.has_level(ledger::level::INSURANCE_ORDER)
+            && presence.insurance().is_some_and(Present::is_between_jobs);
         Ok(match agency.person(self.person).await? {
             Some(person) if person.provisional && may_replace(&person) => Step::Enrol,
             Some(person) if self.names_area_of(&person) => self.step_for_enrolled(&person),
+            // An enrolment would end her relations, although she has no new job, or has only moved within the province.
+            person
+                if is_between_jobs
+                    && (!self.is_normal()
+                        || person.as_ref().is_some_and(|person| agency.scope.insures(person))) =>
+            {
+                rejected(tr!("the person is a donor between two jobs: load the row with --update"))
+            }
             None if presence == Presence::Untold => Step::Enrol,
             _ if is_in_force && !matches!(presence, Presence::InForce(_)) => Step::Enrol,
             _ => rejected(tr!("the person is insured in another area")),

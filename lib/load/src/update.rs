@@ -195,7 +195,12 @@ impl Update<'_> {
             ));
             return Ok(());
         }
-        if !self.agency.has_level(ledger::level::EXPORT_REPORTS) || tally.rejected * 2 > tally.rows() {
+        // Rejected rows and conflicts come from an earlier export, and say nothing of all other persons.
+        let is_remainder = self.book.rows()?.first_of(&["reject_reason", "accept"]).is_some();
+        if !self.agency.has_level(ledger::level::EXPORT_REPORTS)
+            || is_remainder
+            || tally.rejected * 2 > tally.rows()
+        {
             return Ok(());
         }
         match self.agency.submit(vec![(0, self.export_report())]).await?.pop() {

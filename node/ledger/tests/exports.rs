@@ -24,8 +24,9 @@ fn an_outdated_export_is_refused_and_an_older_one_keeps_the_time() {
     let mut stage = Stage::new();
     stage.run(&["world", "activate-rules level=8", "report-export written-at=now by=32"]).expect("valid");
     let newest = last_exports(&stage.state);
-    for (age, is_outdated) in [("20h", false), ("1201m", true)] {
-        let answer = stage.run(&[&format!("report-export written-at=-{age} by=32")]).expect("valid");
+    for (office, age, is_outdated) in [("32", "20h", false), ("32", "1201m", true), ("suzhou", "1201m", true)]
+    {
+        let answer = stage.run(&[&format!("report-export written-at=-{age} by={office}")]).expect("valid");
         assert_eq!(answer.contains("refused EffectiveInPast"), is_outdated, "{answer}");
         assert_eq!(last_exports(&stage.state), newest);
     }

@@ -33,6 +33,7 @@ pub async fn run(args: &LoadArgs, options: &UpdateArgs, ids_out: Option<&Path>) 
 
     let checked = CheckedFile::read_with_duplicates::<ExportRow>(&mut book, &Terminal)?;
     checked.check_control_totals(&book, args.count, None)?;
+    checked.check_not_cut(&book)?;
     if let Some(path) = ids_out {
         // The file of ids has each person once.
         let without_duplicates = CheckedFile::read::<ExportRow>(&mut book, &Silent)?;

@@ -1,5 +1,6 @@
 //! Exports of persons who have several insurances, and of offices that were merged.
 
+use super::check_reasons;
 use crate::program::Secured;
 use serde_json::json;
 use std::fs;
@@ -113,5 +114,34 @@ async fn a_city_goes_on_loading_after_its_merger() {
         let person = secured.person(number).await;
         assert_eq!([person.area, person.office], ["329900", office]);
     }
+    secured.cluster.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_insurance_that_pays_nothing_ends_no_aid() {
+    let secured = Secured::with_employees(1).await;
+    secured.update("41", "TEST-2,390,410100,1,,\n", &[]).await.done("");
+    secured.bind("32", "TEST-1", "TEST-2").await;
+    secured.update("32", "TEST-1,310,320500,停保,,\n", &[]).await.done("");
+
+    for (who, rows) in [
+        ("41", "TEST-1,310,410100,冻结,,\n"),
+        ("32", "TEST-2,310,320100,冻结,,\n"),
+        ("41", "TEST-2,390,410100,1,,\nTEST-2,310,410100,冻结,,\n"),
+    ] {
+        assert_eq!(secured.update(who, rows, &[]).await.json(0)["changes"], json!({}), "{rows}");
+    }
+    // A load without --update can only enrol her anew.
+    for (who, row) in [("41", "310,410100,欠费"), ("32", "310,320100,正常")] {
+        let table = format!("certno,insurance,area,status\nTEST-1,{row}\n");
+        let report = secured.load(who, "persons", &format!("{who}.csv"), table, &[]).await.json(3);
+        check_reasons(&report, &["between two jobs"]);
+    }
+    assert_eq!(secured.person("TEST-2").await.donors.len(), 1);
+
+    // A freeze of her own insurance counts, also in the next city.
+    secured.update("32", "TEST-1,310,320100,冻结,,\n", &[]).await.done("");
+    assert_eq!(secured.facts("TEST-1").await, "310 320100 Frozen");
+    assert_eq!(secured.person("TEST-2").await.donors.len(), 1);
     secured.cluster.node.shutdown().await;
 }

@@ -300,3 +300,37 @@ async fn yesterdays_export_does_not_undo_todays() {
     assert_eq!(secured.facts("TEST-1").await, "310 320500 Normal");
     secured.cluster.node.shutdown().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_cut_file_and_the_code_of_a_district_are_named() {
+    let secured = Secured::with_employees(1).await;
+    let whole = "TEST-1,310,320500,终止,,\nTEST-1,310,320100,正常,,";
+    let cut = secured.update("32", &whole[..whole.rfind("1,310").expect("a second row")], KNOWN_ONLY).await;
+    cut.failed(8, "ends in the middle of a row");
+    let district = secured.update("32", "TEST-1,310,320508,终止,,\n", KNOWN_ONLY).await;
+    check_reasons(&district.json(3), &["no pooling area 320508"]);
+    assert_eq!(secured.facts("TEST-1").await, "310 320500 Normal");
+
+    secured.update("32", whole, KNOWN_ONLY).await.done("");
+    assert_eq!(secured.facts("TEST-1").await, "310 320100 Normal");
+    secured.cluster.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn rejected_rows_and_conflicts_do_not_count_as_an_export() {
+    let secured = Secured::with_employees(1).await;
+    let last_export = || {
+        let state = secured.cluster.node.state().reader().expect("a ledger");
+        ledger::query::exports::last_exports(&state)
+    };
+    let before = last_export();
+    for (column, status) in [("未导入原因 reject reason", "停保"), ("accept", "正常")] {
+        let table = format!("certno,status,{column}\nTEST-1,{status},\n");
+        let report = secured.load("32", "persons", "rest.csv", table, &["--update"]).await.json(0);
+        assert_eq!(counts(&report)[0], 1);
+        assert_eq!(last_export(), before, "{column}");
+    }
+    secured.update("32", "", KNOWN_ONLY).await.done("");
+    assert_ne!(last_export(), before);
+    secured.cluster.node.shutdown().await;
+}

@@ -14,8 +14,11 @@ pub(super) struct Statement {
 
 /// True unless the row names another kind of insurance or another area than the ledger has.
 pub(super) fn names_insurance_of(row: &Facts, person: &v1::Person) -> bool {
+    is_of_same_kind(row, person) && row.area.as_ref().is_none_or(|area| *area == person.area)
+}
+
+pub(super) fn is_of_same_kind(row: &Facts, person: &v1::Person) -> bool {
     [Insurance::Unspecified, person.insurance()].contains(&row.insurance)
-        && row.area.as_ref().is_none_or(|area| *area == person.area)
 }
 
 /// The insurance in a row. None for a death, and without a status. A missing kind is the ledger's, or else the higher one.
@@ -28,7 +31,11 @@ fn insurance_in(row: &Facts, person: Option<&v1::Person>, is_donor: bool) -> Opt
     (row.status != Status::Deceased).then_some(Present { insurance, status, is_donor })
 }
 
+/// A frozen insurance keeps its place, but takes nobody from another one: nothing is paid from it.
 fn rank(row: &Facts, person: Option<&v1::Person>) -> Option<Rank> {
+    if row.status == Status::Frozen && !person.is_some_and(|person| is_of_same_kind(row, person)) {
+        return Some(Rank::Arrears);
+    }
     insurance_in(row, person, false).map(|named| Rank::of(named.insurance, named.status))
 }
 
@@ -52,12 +59,11 @@ pub(super) fn drop_lower(rows: &mut Vec<Statement>, person: &v1::Person, in_ledg
     let present = own.unwrap_or(in_ledger);
     rows.retain(|Statement { facts, .. }| {
         let status = if facts.status == Status::Unspecified { Status::Normal } else { facts.status };
-        let is_same_kind = [Insurance::Unspecified, person.insurance()].contains(&facts.insurance);
         match rank(&Facts { status, ..facts.clone() }, Some(person)) {
             _ if names_insurance_of(facts, person) => true,
             Some(Rank::Ended) => false,
             // This is a move, which ends nothing. It is all that remains of a row after an interrupted update.
-            _ if own.is_none() && is_same_kind && !present.is_donor => true,
+            _ if own.is_none() && is_of_same_kind(facts, person) && !present.is_donor => true,
             rank => rank.is_none_or(|rank| present.weigh(rank) != Ordering::Less),
         }
     });

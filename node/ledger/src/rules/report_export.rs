@@ -35,11 +35,17 @@ impl Verb for ReportExport {
             _ => {}
         }
         // Ledger time may have been set back since.
-        let newest = state.exports.get(*caller).map_or(self.written_at, |newest| *newest).min(state.now);
-        ensure(self.written_at.plus_ms(SAME_DAY_MS) >= newest, Refusal::EffectiveInPast)?;
+        let last = |office| state.exports.get(office).map(|last| state.now.min(*last));
+        let own = last(*caller);
+        let newest = match *caller {
+            Caller::Agency(area) => own.max(last(Caller::Province(area.province()))),
+            _ => own,
+        };
+        ensure(Some(self.written_at.plus_ms(SAME_DAY_MS)) >= newest, Refusal::EffectiveInPast)?;
 
         // From here on the report must succeed.
-        state.exports.set(*caller, self.written_at.min(state.now).max(newest));
+        let written_at = self.written_at.min(state.now);
+        state.exports.set(*caller, own.map_or(written_at, |own| own.max(written_at)));
         Ok(Events::new())
     }
 }

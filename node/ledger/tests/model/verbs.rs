@@ -180,8 +180,15 @@ impl Model {
                 Caller::Agency(area) if !self.areas.contains_key(area) => Err(Refusal::AreaUnknown),
                 Caller::Province(code) if !self.provinces.contains_key(code) => Err(Refusal::ProvinceUnknown),
                 _ => {
-                    let known = self.exports.get(caller).map_or(0, |known| known.0.min(self.now.0));
-                    if known.saturating_sub(written_at.0) > 20 * 3_600_000 {
+                    let last =
+                        |office: &Caller| self.exports.get(office).map_or(0, |last| last.0.min(self.now.0));
+                    let known = last(caller);
+                    let wider = if let Caller::Agency(area) = caller {
+                        last(&Caller::Province(area.province()))
+                    } else {
+                        0
+                    };
+                    if known.max(wider).saturating_sub(written_at.0) > 20 * 3_600_000 {
                         return Err(Refusal::EffectiveInPast);
                     }
                     self.exports.insert(*caller, Stamp(written_at.0.clamp(known, self.now.0)));
