@@ -79,6 +79,8 @@ pub struct Report {
 pub enum Interruption {
     /// The ledger has not answered.
     NoAnswer,
+    /// The nodes refuse the time in this machine's request ids.
+    WrongClock,
     /// The nodes do not take the row with this `setl_id` from this certificate. The text is in Chinese.
     Rejected(String, String),
 }
@@ -242,6 +244,9 @@ pub async fn reenter(
         for row in &open {
             match row.enter(&row.ledger(client)).await {
                 Ok(is_entered) => report.entered += u64::from(is_entered),
+                Err(error) if error.is(Reason::RequestTooEarly) || error.is(Reason::RequestExpired) => {
+                    return Err(Interruption::WrongClock);
+                }
                 Err(GatewayError::Refused { reason, .. }) if reason != Reason::Unspecified => {
                     _ = reasons.insert(row.bill(), reason)
                 }
@@ -258,14 +263,14 @@ pub async fn reenter(
         let row = rows[0];
         let payment = row.payment(&row.ledger(client)).await.map_err(|error| row.interruption(error))?;
         let till = aid_at_till(&rows, payment.as_ref());
-        let doubt = doubts.get(&bill).copied();
+        let reason = reasons.get(&bill).copied();
+        let doubt = doubts.get(&bill).copied().or(reason.and_then(Doubt::of_refusal));
         let ledger = payment
             .iter()
             .flat_map(|payment| &payment.legs)
             .map(|leg| fen(&leg.amount) - fen(&leg.refunded))
             .sum();
         if till != ledger || doubt.is_some() {
-            let reason = reasons.get(&bill).copied();
             report.differences.push(Difference {
                 institution: row.institution.clone(),
                 setl_id: bill.1.to_owned(),

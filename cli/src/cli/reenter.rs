@@ -60,6 +60,10 @@ pub async fn run(args: ReenterArgs) -> Result<Exit, CliError> {
             |interruption| match interruption {
                 Interruption::NoAnswer => CliError::new(Exit::Unknown, tr!("the ledger has not answered"))
                     .next(tr!("run the command again: it goes on")),
+                Interruption::WrongClock => {
+                    CliError::new(Exit::Refused, tr!("this machine's clock differs from the ledger's"))
+                        .next(tr!("set the clock, and run the command again: it goes on"))
+                }
                 Interruption::Rejected(setl_id, why) => {
                     CliError::new(Exit::Refused, tr!("the nodes do not take the row of {setl_id}", setl_id))
                         .because(why)
@@ -178,6 +182,7 @@ fn describe(doubt: Doubt) -> (&'static str, String) {
                 "a newer file has called the bill void, or its platform keeps it by revisions and sends it again"
             ),
         ),
+        Doubt::Reversed => ("reversed", tr!("the till has reversed its message; ask for a newer file")),
         Doubt::FamilyAid => (
             "family_aid",
             tr!(

@@ -100,6 +100,10 @@ const CASES: &[Case] = {
         listed("a bill of a platform that calls the ledger", Kept::Revised, &["X -200 of=A"], "revised"),
         entered("a void settlement of the lost time", Kept::Void, &["A 200 valid=0"], 0, 0),
         listed("an older file after a newer one", Kept::Void, &["A 200"], "revised"),
+        Case {
+            listed: Some("other_number"),
+            ..entered("two lost rows with one message", Nothing, &["A 50", "B 60 message=A"], 50, 1)
+        },
         listed("a lost quota", Nothing, &["A 301"], "REASON_NOT_COVERED"),
         listed("a lost binding", Nothing, &["A 50 card=other"], "REASON_PERSON_UNKNOWN"),
     ]
@@ -220,5 +224,11 @@ async fn what_is_proved_lost_is_entered_once_and_the_rest_is_listed() {
             reenter(&["--no-family-aid"]).await.done("rows entered again: 1");
         }
     }
+
+    // A refusal of the request's time must not send anybody to the patient.
+    let last = CASES.len() - 1;
+    write_rows(&file, last, &["Z 50"], &today(&new));
+    new.later(std::time::Duration::from_secs(3 * 86_400));
+    reenter(&[]).await.failed(3, "clock differs");
     new.node.shutdown().await;
 }

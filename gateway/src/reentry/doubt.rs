@@ -3,7 +3,7 @@
 use super::{TillRow, first_aid};
 use crate::error::GatewayError;
 use crate::{clock, ids};
-use client::Client;
+use client::{Client, Reason};
 use std::time::Duration;
 
 /// The time by which a platform's clock may be behind the ledger's.
@@ -24,6 +24,19 @@ pub enum Doubt {
     FamilyAid,
     /// A platform keeps it by revisions, or an earlier run has found it void.
     Revised,
+    /// The till has reversed its message since the file was written.
+    Reversed,
+}
+
+impl Doubt {
+    /// The doubt in a refusal that is about the row's message, and says nothing of the patient's quotas.
+    pub(super) fn of_refusal(reason: Reason) -> Option<Doubt> {
+        match reason {
+            Reason::RequestReused => Some(Doubt::OtherNumber),
+            Reason::ReversedBeforeArrival => Some(Doubt::Reversed),
+            _ => None,
+        }
+    }
 }
 
 /// Examines the rows of one bill.
