@@ -11,7 +11,7 @@ use crate::remote::connect::{Connection, Nodes, connect};
 use crate::show::{self, Output};
 use client::trust::Purpose;
 use compare::{Comparison, ComparisonResult, DayRow, Parts, RowTotals, TheirRows};
-use ledger::Month;
+use ledger::{Institution, Month};
 use node::wire::format_month;
 use proto::v1;
 use proto::v1::query_client::QueryClient;
@@ -76,6 +76,7 @@ ones. Amounts are in yuan, and below zero for a refund.
   acct_mulaid_pay  the part from mutual aid
   psn_cash_pay     the part in cash
   family_aid_pay   the platform's own family aid in acct_mulaid_pay, if it pays any
+  fixmedins_code   the institution; without it, --area does not compare who was paid
 
 The exit code is 8 if anything differs.";
 
@@ -182,7 +183,7 @@ impl Reconciliation {
                         rows.push(row);
                     }
                 } else if let Some(comparison) = comparison {
-                    compare_row(node, &mut client, comparison, row).await?;
+                    compare_row(node, &mut client, comparison, row, self.institutions.is_some()).await?;
                 }
             }
             if page.last {
@@ -227,12 +228,14 @@ async fn compare_row(
     client: &mut QueryClient<Channel>,
     comparison: &mut Comparison,
     row: v1::ReconcileRow,
+    is_of_area: bool,
 ) -> Result<(), CliError> {
     let parts = parts_of(node, &row)?;
     let is_premium = row.institution.is_empty();
     let mut row = DayRow {
         id: row.position,
         payment: row.payment,
+        institution: Institution::new(&row.institution).filter(|_| is_of_area),
         own_ids: [row.reference, row.bill],
         cancellations: Vec::new(),
         is_refund: row.is_refund,

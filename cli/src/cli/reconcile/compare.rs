@@ -4,6 +4,7 @@ mod held_rows;
 
 use crate::cli::family_aid;
 use held_rows::HeldRows;
+use ledger::Institution;
 use spreadsheet::text::parse_day;
 use spreadsheet::yuan;
 use spreadsheet::{TableInput, TableReader};
@@ -81,6 +82,8 @@ pub struct DayRow {
     pub id: String,
     /// The id of the settlement that the row belongs to.
     pub payment: String,
+    /// The institution that was paid, where the rows of several are compared.
+    pub institution: Option<Institution>,
     /// The institution's own ids of the payment: its reference and the bill.
     pub own_ids: [String; 2],
     /// The ids of the payment's cancellations at a platform. Only for a refund.
@@ -166,6 +169,7 @@ pub struct TheirRows(Vec<TheirRow>);
 #[derive(Clone, Debug)]
 struct TheirRow {
     id: Box<str>,
+    institution: Option<Institution>,
     /// The amounts, in the order of [`AMOUNT_COLUMNS`].
     parts: [i64; 4],
     line: u32,
@@ -177,6 +181,7 @@ struct TheirRow {
 
 /// The settlement that a row refunds.
 const ORIGINAL_COLUMN: &str = "init_setl_id";
+const INSTITUTION_COLUMN: &str = "fixmedins_code";
 
 /// The form in which an id is compared, if that is another: the ledger may have a number by its hash, and a sandbox may stand
 /// in for the platform.
@@ -227,6 +232,7 @@ impl TheirRow {
         let parts = parts.to_array().map(|fen| fen as i64); // checked above
         Ok(TheirRow {
             id: common_form(&id).map_or_else(|| id.into(), Into::into),
+            institution: reader.id(INSTITUTION_COLUMN).ok().and_then(|code| Institution::new(&code)),
             parts,
             line: reader.line().try_into().unwrap_or(u32::MAX),
             is_matched: false,
@@ -240,7 +246,8 @@ impl TheirRows {
     pub fn from_reader(file: impl TableInput, max_rows: usize) -> Result<TheirRows, String> {
         let mut layouts = ID_COLUMNS.map(|name| [&[name], &AMOUNT_COLUMNS[..]].concat()).to_vec();
         // A Chinese heading is known only if one of the layouts has its column.
-        layouts.push([&layouts[0][..], &[REFUND_COLUMN, ORIGINAL_COLUMN, family_aid::COLUMN]].concat());
+        let optional = [REFUND_COLUMN, ORIGINAL_COLUMN, INSTITUTION_COLUMN, family_aid::COLUMN];
+        layouts.push([&layouts[0][..], &optional].concat());
         let mut reader =
             TableReader::open_export(file, &layouts.iter().map(Vec::as_slice).collect::<Vec<_>>())?;
         let id_column = ID_COLUMNS.into_iter().find(|name| reader.has(name)).unwrap_or(ID_COLUMNS[0]);
@@ -325,18 +332,23 @@ impl Comparison {
     /// The index of the other side's row for a row of the ledger, if one is still unmatched.
     pub fn find(&self, row: &DayRow, parts: Parts) -> Option<usize> {
         let ids = [&row.id].into_iter().chain(&row.own_ids).chain([&row.payment]).chain(&row.cancellations);
-        ids.filter(|id| !id.is_empty()).find_map(|id| self.find_by_id(id, parts))
+        ids.filter(|id| !id.is_empty()).find_map(|id| self.find_by_id(id, row, parts))
     }
 
     /// The index of an unmatched row with this id and the same sign. A row with the same amounts is preferred.
-    fn find_by_id(&self, id: &str, parts: Parts) -> Option<usize> {
+    ///
+    /// A bill's number is unique only in its institution. But a successor may have refunded it under its own code.
+    fn find_by_id(&self, id: &str, row: &DayRow, parts: Parts) -> Option<usize> {
+        let is_foreign = |index: usize| {
+            self.rows[index].institution.zip(row.institution).is_some_and(|(theirs, ours)| theirs != ours)
+        };
         let position = common_form(id);
         let key = (position.as_deref().unwrap_or(id), parts.amount < 0);
         let first = self.rows.partition_point(|row| row.key() < key);
         let with_key = (first..self.rows.len()).take_while(|index| self.rows[*index].key() == key);
         with_key
-            .filter(|index| !self.rows[*index].is_matched)
-            .min_by_key(|index| self.rows[*index].parts() != parts)
+            .filter(|index| !self.rows[*index].is_matched && (row.id != row.payment || !is_foreign(*index)))
+            .min_by_key(|index| (is_foreign(*index), self.rows[*index].parts() != parts))
     }
 
     /// Compares a row of the ledger.
@@ -534,6 +546,29 @@ mod tests {
             comparison.add_row(row, Parts::from_array([fen, 0, fen, 0]));
         }
         assert!(comparison.finish().is_balanced());
+    }
+
+    #[test]
+    fn a_bill_is_found_in_its_own_institution() {
+        let [first, second] = ["H41020000001", "H41020000002"];
+        let differing = |file: [(&str, i32); 2]| {
+            let rows = file.map(|(code, yuan)| format!("{code},7001,{yuan},0,{yuan},0\n")).concat();
+            let file = format!("fixmedins_code,bill,{}\n{rows}", AMOUNT_COLUMNS.join(","));
+            let mut comparison = read(file.as_bytes()).expect("rows").compare(9);
+            for (id, code, fen) in [("1-0", first, 100), ("2-0", second, 200)] {
+                let paid = DayRow {
+                    payment: id.into(),
+                    institution: Institution::new(code),
+                    own_ids: [String::new(), "7001".into()],
+                    ..row(id)
+                };
+                comparison.add_row(paid, Parts::from_array([fen, 0, fen, 0]));
+            }
+            comparison.finish().differing()
+        };
+        assert_eq!(differing([(second, 2), (first, 1)]), 0);
+        assert_eq!(differing([(second, 1), (first, 2)]), 2);
+        assert_eq!(differing([(first, 1), (first, 2)]), 2);
     }
 
     #[test]
