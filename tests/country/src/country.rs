@@ -56,6 +56,8 @@ pub struct Country {
     pub last_family: Option<usize>,
     /// Until this moment, gateways may miss the ledger, because nodes were killed.
     pub disturbed_until: Option<Instant>,
+    /// True on the last day. The refund of a bill on it would hold a move back for a week, beyond the end of the test.
+    pub are_tills_closed: bool,
     /// The last number that a message, a bill, a card or a case has got.
     pub serial: Cell<u32>,
 }

@@ -134,6 +134,7 @@ impl Run {
             first = calendar::first_of_next_month(first);
         }
 
+        self.country.are_tills_closed = true;
         self.begin_day(calendar::add_days(first, LAST_DAY)).await;
         let (month, told) = last_month.expect("a month has passed");
         clearing::clear(&mut self.country, month).await;

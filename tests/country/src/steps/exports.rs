@@ -144,7 +144,7 @@ async fn load(country: &mut Country, code: &'static str) {
         .relations
         .iter()
         .map(|relation| relation.beneficiary)
-        .filter(is_unconcerned)
+        .filter(|patient| !country.are_tills_closed && is_unconcerned(patient))
         .choose(&mut country.rng);
 
     let loading = until_reached(country, command(country, code, &export).and(&["--known-only"]));
