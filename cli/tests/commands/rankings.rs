@@ -180,8 +180,8 @@ async fn live(nation: &Secured, pairs: &[Pair]) {
     cluster.done(zhengzhou.call(v1::DateDeath { person, day: first_day, file: "SW-1".into() })).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_first_ten_rows_lead_to_most_schemes_and_each_office_sees_its_part() {
+/// A ledger with two months of honest families and schemes.
+async fn generate() -> (Secured, Vec<Pair>) {
     let seed = std::env::var("GONGJI_TEST_SEED").map_or(1, |text| text.parse().expect("a number"));
     println!("replay: GONGJI_TEST_SEED={seed} cargo test --workspace --test commands rankings::");
     let mut random = StdRng::seed_from_u64(seed);
@@ -191,7 +191,12 @@ async fn the_first_ten_rows_lead_to_most_schemes_and_each_office_sees_its_part()
     let nation = Secured::new().await;
     populate(&nation.cluster, yuan("1.00")).await;
     live(&nation, &pairs).await;
+    (nation, pairs)
+}
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_first_ten_rows_lead_to_most_schemes_and_each_office_sees_its_part() {
+    let (nation, pairs) = generate().await;
     let month = month(&nation.cluster);
     let report_of = async |office: &str| -> Value {
         nation.issue(&format!("staff-{office}"), &format!("staff/{office}/guo.wei"));
@@ -259,4 +264,44 @@ async fn the_first_ten_rows_lead_to_most_schemes_and_each_office_sees_its_part()
             .count(),
         4
     );
+}
+
+/// The CPU time of this process, in which the node runs, in hundredths of a second.
+fn cpu_time() -> u32 {
+    let status = std::fs::read_to_string("/proc/self/stat").expect("Linux");
+    let (_, fields) = status.rsplit_once(") ").expect("the name of the program");
+    fields.split(' ').skip(11).take(2).map(|ticks| ticks.parse::<u32>().expect("a number")).sum()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "a benchmark"]
+async fn the_cost_of_idle_persons() {
+    let (few, pairs) = generate().await;
+    let (many, _) = generate().await;
+    let active: BTreeSet<_> = pairs.iter().flat_map(|pair| [&pair.donor, &pair.patient]).collect();
+    let suzhou = many.cluster.acting_as(Caller::agency(SUZHOU));
+    for group in 0..10 {
+        let enrolments = (0..active.len()).map(|member| {
+            let id = person(2 * FAMILIES + group, member);
+            suzhou.enrol_person(id, Insurance::Employee, SUZHOU).with_request_id(many.cluster.id()).prepare()
+        });
+        submit(&many.cluster.client, enrolments).await;
+    }
+
+    let cost = async |nation: &Secured| {
+        nation.issue("staff", "staff/national/guo.wei");
+        let before = cpu_time();
+        for _ in 0..10 {
+            nation.run("staff", &["risks", &month(&nation.cluster), "-o", "json"]).await.json(0);
+        }
+        f64::from(cpu_time() - before)
+    };
+    for _ in 0..3 {
+        let without = cost(&few).await;
+        let ratio = cost(&many).await / without;
+        println!(
+            "{} persons: {without} ms a report; with ten idle ones for each: {ratio:.2} times",
+            active.len()
+        );
+    }
 }
