@@ -53,7 +53,9 @@ def mutated(mutants: list[Mutant]) -> dict[str, str]:
     """The texts of the files that have bugs. Ends the program if an edit does not fit the code."""
     texts: dict[str, str] = {}
     for mutant in mutants:
-        switch = f'std::env::var_os("MUTANT").is_some_and(|name| name == "{mutant.name}")'
+        # The contract is `no_std`. The call makes the block an expression at the start of a statement, too.
+        is_chosen = f'std::env::var_os("MUTANT").is_some_and(|name| name == "{mutant.name}")'
+        switch = f"bool::from({{ extern crate std; {is_chosen} }})"
         for file, old, new in mutant.edits:
             text = texts.get(file) or (ROOT / file).read_text()
             if text.count(old) != 1:
