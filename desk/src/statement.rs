@@ -10,7 +10,7 @@ use ledger::Month;
 use statement::Report;
 use statement::check::CheckItem;
 use statement::data::Owner;
-use statement::read::{self, BuildError, OpenMonth};
+use statement::read::{self, BuildError, Dues, OpenMonth};
 use std::fmt::Display;
 use std::fs::{self, File};
 use std::io;
@@ -33,7 +33,7 @@ pub struct Statements {
     dir: PathBuf,
     permits: Arc<Semaphore>,
     /// The sums for institutions that are known. A restore may close a month again, and then its period differs.
-    due: parking_lot::Mutex<Vec<(Owner, proto::v1::Period, i128)>>,
+    due: parking_lot::Mutex<Vec<(Owner, proto::v1::Period, Dues)>>,
 }
 
 /// The files that can be downloaded.
@@ -87,7 +87,7 @@ impl Statements {
     }
 
     /// The total of the page of payees, without premiums. It takes a scan of the month, so it is kept.
-    pub async fn due_to_institutions(&self, client: &Client, month: Month, owner: Owner) -> Result<i128> {
+    pub async fn due_to_institutions(&self, client: &Client, month: Month, owner: Owner) -> Result<Dues> {
         let period = client.period(wire::format_month(month)).await?.value;
         if let Some((.., due)) = self.due.lock().iter().find(|known| known.0 == owner && known.1 == period) {
             return Ok(*due);

@@ -81,6 +81,7 @@ export const en = {
   },
   payees: {
     title: 'Last task: pay the institutions', counting: 'Adding up what is due…', due: 'Pay {amount} yuan to hospitals and pharmacies',
+    both: 'Pay {amount} yuan to hospitals and pharmacies, and collect {debts} yuan from others',
     more: 'The last sheet of the statement has each amount. The desk does not record who was paid. ' +
       'Do not pay aid again that the insurance platform has paid with their claims.',
   },

@@ -2,7 +2,7 @@
 import { h, put } from '../dom.js';
 import { section } from '../parts.js';
 import { request } from '../server.js';
-import { money, t } from '../words.js';
+import { fen, money, t } from '../words.js';
 import { mistakeOf } from './form.js';
 import { monthWords } from './month-calendar.js';
 import { downloads } from './month-files.js';
@@ -14,7 +14,8 @@ const TOTAL_MS = 1800_000;
 export function payeesTask(month) {
   const words = h('output', t('payees.counting'));
   request(`/desk/payees/${month}`, {}, TOTAL_MS).then(
-    ({ due }) => put(words, t('payees.due', { amount: money(due) })),
+    ({ due, to_collect: debts }) =>
+      put(words, t(fen(debts) > 0 ? 'payees.both' : 'payees.due', { amount: money(due), debts: money(debts) })),
     failure => put(words, mistakeOf(failure).message),
   );
   return h(

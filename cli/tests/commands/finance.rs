@@ -331,3 +331,25 @@ async fn a_city_has_its_statement_and_a_hospital_its_month() {
     }
     secured.cluster.node.shutdown().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn recoveries_keep_their_case_numbers_and_lower_nobody_elses_pay() {
+    let secured = Secured::new().await;
+    let cluster = &secured.cluster;
+    let Spending { month: first, payment } = spend(&secured).await;
+    close(&secured, &first).await;
+    let second = month(cluster);
+    for (amount, file) in [("100.00", "YB-2"), ("50.00", "YB-3")] {
+        let recovery =
+            client::v1::Recover { payment: payment.clone(), amount: Some(amount.into()), file: file.into() };
+        cluster.done(cluster.acting_as(Caller::agency(ZHENGZHOU)).call(recovery)).await;
+    }
+    cluster.done(cluster.acting_as(Caller::institution(CLINIC)).settle(FATHER, CLINIC, yuan("30.00"))).await;
+    close(&secured, &second).await;
+
+    let henan = build(&secured, "41", &second).await;
+    assert_eq!(henan.text("拨付", HOSPITAL, "追回文号"), "YB-2；YB-3");
+    let (_, sheet) = henan.sheets.iter().find(|(name, _)| name == "拨付").expect("the sheet");
+    let says_both = |cell: &Data| cell.to_string().contains("应拨付 30.00 元，应向其他机构扣回 150.00 元");
+    assert!(sheet.used_cells().any(|(.., cell)| says_both(cell)), "{sheet:?}");
+}

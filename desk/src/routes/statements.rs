@@ -40,5 +40,6 @@ pub async fn payees(
         .statements
         .due_to_institutions(&desk.client.on_behalf_of(&clerk.ledger_name()), month, owner)
         .await?;
-    Ok(json_response(&serde_json::json!({"due": wire::format_fen(due)})))
+    let [due, to_collect] = [due.to_pay, due.to_collect].map(wire::format_fen);
+    Ok(json_response(&serde_json::json!({"due": due, "to_collect": to_collect})))
 }

@@ -57,6 +57,14 @@ struct Total {
 #[derive(Debug, Default)]
 pub struct Payees(BTreeMap<Payee, Total>);
 
+/// The money to move between areas and their institutions, in fen. One institution's debt lowers no other's claim.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Dues {
+    pub to_pay: i128,
+    /// The debts of the institutions that have refunded more than they were paid.
+    pub to_collect: i128,
+}
+
 /// The cells from `rows` to `recovered`, for some payees together.
 fn amounts<'a>(totals: impl Iterator<Item = &'a Total> + Clone) -> [Cell; 7] {
     let sum = |part: fn(&Total) -> i128| Cell::Money(totals.clone().map(part).sum());
@@ -103,6 +111,16 @@ impl Payees {
         }
     }
 
+    /// The totals of the institutions, without premiums.
+    pub fn dues(&self) -> Dues {
+        let totals = self.0.iter().filter(|(payee, _)| payee.premium.is_none());
+        let dues = totals.map(|(_, total)| total.aid + total.own);
+        Dues {
+            to_pay: dues.clone().map(|fen| fen.max(0)).sum(),
+            to_collect: dues.map(|fen| (-fen).max(0)).sum(),
+        }
+    }
+
     /// Builds the page. None if the nodes are too old for it.
     pub fn sheet(&self, data: &StatementData) -> Option<Sheet> {
         let rows = self.0.iter().map(|(payee, total)| {
@@ -133,11 +151,16 @@ impl Payees {
             row.push(Cell::Blank);
             row
         };
-        let due = of_kind(false).map(|total| total.aid + total.own).sum();
+        let Dues { to_pay, to_collect } = self.dues();
+        let mut sum = format!("机构合计（大写）：{}", yuan::format_capitals(to_pay - to_collect));
+        if to_collect > 0 {
+            let [to_pay, to_collect] = [to_pay, to_collect].map(yuan::format_grouped);
+            sum += &format!("；其中应拨付 {to_pay} 元，应向其他机构扣回 {to_collect} 元");
+        }
         Some(Form {
             totals: vec![total("机构合计", false), total("保费合计", true)],
             notes: vec![
-                format!("机构合计（大写）：{}", yuan::format_capitals(due)),
+                sum,
                 "医保平台直接调用账本的，共济支付已含在机构的月度申报中，本表仅供核对和扣除追回，不得再次拨付。".to_owned(),
                 "金额为负的，退费多于结算，应从该机构的其他款项中扣回。".to_owned(),
             ],

@@ -1,6 +1,8 @@
 //! Reads a month from the nodes, and writes its statement. The command and the desk share this.
 
 use crate::data::{ClosedMonth, CrossBorder, Owner, Span, StateDigest, StatementData};
+pub use crate::payees::Dues;
+use crate::payees::Payees;
 use crate::{Report, StatementWriter};
 use client::{Client, PagedQuestion, Pages};
 use ledger::digest::Digest;
@@ -115,25 +117,25 @@ fn closed_period(
     }
 }
 
-/// What the owner's areas owe their institutions for a month, in fen, as on the page of payees.
+/// What the owner's areas owe their institutions for a month, as on the page of payees.
 ///
 /// # Errors
 /// The nodes do not answer, or refuse the reader.
-pub async fn due_to_institutions(client: &Client, month: Month, owner: Owner) -> Result<i128, BuildError> {
+pub async fn due_to_institutions(client: &Client, month: Month, owner: Owner) -> Result<Dues, BuildError> {
     let area = owner.area.map(|area| area.to_string()).unwrap_or_default();
     let movements =
         client.movements(wire::format_month(month)).province(owner.province.to_string()).area(area);
     let mut pages = movements.with_local().page_size(PAGE_ROWS);
-    let mut due = 0;
+    let mut payees = Payees::default();
     while let Some(page) = pages.next().await? {
         for message in &page.value {
             let movement = wire::movement_from_proto(message).map_err(invalid)?;
-            if movement.institution.is_some() && owner.contains(movement.payee) {
-                due += i128::from(movement.fen);
+            if owner.contains(movement.payee) {
+                payees.add(&movement);
             }
         }
     }
-    Ok(due)
+    Ok(payees.dues())
 }
 
 /// The days of a month, such as `2026-10-03`.
