@@ -3,6 +3,7 @@
 //! Their request ids are in the store, so they may be sent any number of times, also by a later process. What may have reached
 //! the ledger stays unknown until the ledger itself says what became of it.
 
+use crate::draft;
 use crate::item::{Item, State};
 use crate::results::{self, is_refusal};
 use client::{Client, Outcome, Prepared, Reason};
@@ -30,11 +31,14 @@ enum Verdict {
 
 /// The sending of one item.
 pub struct Delivery {
+    client: Client,
     sender: Client,
     /// The item, with the results that have arrived.
     item: Item,
     /// True if an earlier attempt may have reached the ledger.
     may_have_reached: bool,
+    /// True until the first attempt, just before which the item was reviewed.
+    is_reviewed: bool,
 }
 
 impl Delivery {
@@ -44,7 +48,7 @@ impl Delivery {
         if let Some(check) = &item.check {
             sender = sender.approved_by(&check.checker.login);
         }
-        Delivery { sender, item, may_have_reached: !is_first }
+        Delivery { client: client.clone(), sender, item, may_have_reached: !is_first, is_reviewed: is_first }
     }
 
     /// Returns the item when nothing is left to try.
@@ -56,9 +60,16 @@ impl Delivery {
                 self.item.state = outcome(&self.item);
                 return self.item;
             }
-            let expired = self.attempt(&due).await;
-            if !expired.is_empty() && expired == self.due_steps() && self.search(&expired).await.is_ok() {
-                self.item.is_given_up = expired.iter().any(|step| self.item.steps[*step].result.is_none());
+            let unsendable = match self.has_setting_changed().await {
+                Ok(false) => self.attempt(&due).await,
+                Ok(true) => due.clone(),
+                Err(_) => Vec::new(),
+            };
+            if !unsendable.is_empty()
+                && unsendable == self.due_steps()
+                && self.search(&unsendable).await.is_ok()
+            {
+                self.item.is_given_up = unsendable.iter().any(|step| self.item.steps[*step].result.is_none());
                 if self.item.is_given_up {
                     return self.item;
                 }
@@ -69,6 +80,15 @@ impl Delivery {
                 backoff = (backoff * 2).min(MAX_BACKOFF);
             }
         }
+    }
+
+    /// True if the item replaces a setting that has changed since its review. Unless an earlier attempt has done that,
+    /// another one would undo somebody's change.
+    async fn has_setting_changed(&mut self) -> crate::error::Result<bool> {
+        if std::mem::take(&mut self.is_reviewed) || self.item.replacement().is_none() {
+            return Ok(false);
+        }
+        Ok(!draft::changed_steps(&self.client, &self.item).await?.is_empty())
     }
 
     /// The steps to send now. Those of a clearing go together. Any other one goes only when all before it were done.

@@ -116,7 +116,7 @@ pub struct Item {
     pub check: Option<Check>,
     pub released_at: Option<SystemTime>,
     pub outdated_by: Option<Outdated>,
-    /// True if its outcome stays unknown, because the ledger has forgotten its request ids.
+    /// True if its outcome stays unknown, because the ledger has forgotten its request ids, or its setting has changed.
     pub is_given_up: bool,
     /// The month whose clearing it is about.
     pub month: Option<String>,
@@ -290,7 +290,7 @@ impl Item {
     }
 
     /// What it does to a setting. Items of 0.5.0 have not kept the versions.
-    fn replacement(&self) -> Option<Replacement> {
+    pub fn replacement(&self) -> Option<Replacement> {
         let versions = self.basis.first()?.as_array()?;
         let mut parts = self.steps.first()?.transaction.as_object()?.iter();
         parts.find_map(|(verb, fields)| Setting::of(verb, fields)?.replacement(fields, versions))

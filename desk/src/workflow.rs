@@ -227,7 +227,7 @@ impl Workflow {
         let Updated { item, has_changed: true } = updated else { return };
         let state = item.state.name();
         if item.is_given_up {
-            tracing::error!(item = %item.id, "the outcome of an item stays unknown, because its request id has expired");
+            tracing::error!(item = %item.id, "the outcome of an item stays unknown, because its request id has expired or its setting has changed");
         } else {
             let login = actor.map(|actor| actor.login.as_str());
             tracing::info!(item = %item.id, state, login, "an item has a new state");

@@ -191,7 +191,7 @@ export const en = {
     'outdated.age.more': 'It has waited too long, so nothing was done. Make it anew if it is still needed.',
     'outdated.maker.more': 'Its maker no longer has that role, so nothing was done. Somebody who has it can make it anew.',
     lost: '{what}: the desk cannot find out the outcome',
-    'lost.more': 'The desk was cut off from the ledger for too long. See in the records whether it was done, and tell your administrator.',
+    'lost.more': 'The desk was cut off from the ledger for too long, or somebody has changed the setting meanwhile. See in the records whether it was done, and tell your administrator.',
     missing: 'There is no such item', 'missing.more': 'It does not exist, is no longer kept, or belongs to another office. If the store was lost or restored, the work may have been done: look at its records first.',
     record: 'Record',
     asked: 'What was asked for',

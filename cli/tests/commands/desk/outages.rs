@@ -3,6 +3,7 @@
 use super::browser::{Browser, path_of};
 use super::ledger::Ledger;
 use super::process::DeskProcess;
+use crate::family::SUZHOU;
 use crate::program::wait_until;
 use client::{Outcome, Prepared};
 use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit};
@@ -21,10 +22,14 @@ enum Link {
     Up,
     LosesAnswers,
     Down,
+    /// Up until the desk has stored an item as released, which is just before it sends it.
+    DownAfterReview,
 }
 
-/// Relays connections to a node. Returns its own address, and its switch.
-async fn relay(node: String) -> (String, watch::Sender<Link>) {
+/// Relays the connections of an office's desk to the node. Returns its own address, and its switch.
+async fn relay(ledger: &Ledger, office: &str) -> (String, watch::Sender<Link>) {
+    let node = ledger.address();
+    let store = ledger.secured.path(&format!("desk-{office}/desk/data/items.redb"));
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let address = listener.local_addr().expect("an address").to_string();
     let (switch, link) = watch::channel(Link::Up);
@@ -32,12 +37,18 @@ async fn relay(node: String) -> (String, watch::Sender<Link>) {
         while let Ok((mut desk, _)) = listener.accept().await {
             let mut node = TcpStream::connect(&node).await.expect("the node runs");
             let link = link.clone();
+            let store = store.clone();
             tokio::spawn(async move {
                 let (from_desk, to_desk) = desk.split();
                 let (from_node, to_node) = node.split();
+                let state = || match *link.borrow() {
+                    Link::DownAfterReview if has_released_item(&store) => Link::Down,
+                    Link::DownAfterReview => Link::Up,
+                    state => state,
+                };
                 tokio::select! {
-                    () = pass(from_desk, to_node, &link, &[Link::Up, Link::LosesAnswers]) => {}
-                    () = pass(from_node, to_desk, &link, &[Link::Up]) => {}
+                    () = pass(from_desk, to_node, &state, &[Link::Up, Link::LosesAnswers]) => {}
+                    () = pass(from_node, to_desk, &state, &[Link::Up]) => {}
                 }
             });
         }
@@ -45,16 +56,20 @@ async fn relay(node: String) -> (String, watch::Sender<Link>) {
     (address, switch)
 }
 
+fn has_released_item(store: &str) -> bool {
+    String::from_utf8_lossy(&std::fs::read(store).expect("a store")).contains(r#""state":"unknown""#)
+}
+
 /// Copies bytes while the link is in one of some states. It ends the connection when the link is down.
 async fn pass(
     mut from: impl AsyncRead + Unpin,
     mut to: impl AsyncWrite + Unpin,
-    link: &watch::Receiver<Link>,
+    link: &impl Fn() -> Link,
     passing: &[Link],
 ) {
     let mut bytes = [0; 4_096];
     while let Ok(count @ 1..) = from.read(&mut bytes).await {
-        let state = *link.borrow();
+        let state = link();
         if state == Link::Down || passing.contains(&state) && to.write_all(&bytes[..count]).await.is_err() {
             return;
         }
@@ -73,7 +88,7 @@ struct Closing {
 impl Closing {
     async fn new() -> Closing {
         let ledger = Ledger::new().await;
-        let (address, link) = relay(ledger.address()).await;
+        let (address, link) = relay(&ledger, "national").await;
         let mut desk = ledger.desk_via("national", &address);
         desk.start().await;
         let item = desk.browser("finance").prepare(json!({"close_period": {"month": ledger.month}})).await;
@@ -154,6 +169,30 @@ async fn an_expired_item_without_a_decision_stays_unknown_and_frees_its_subject(
     assert!(!closing.is_closed().await);
     closing.desk.browser("finance").draft(json!({"close_period": {"month": closing.ledger.month}})).await;
     closing.desk.wait_for_page("/metrics", "items_total{outcome=\"unknown\"} 1").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_setting_that_is_sent_again_undoes_no_later_change() {
+    let ledger = Ledger::new().await;
+    let (address, link) = relay(&ledger, "32").await;
+    let mut desk = ledger.desk_via("32", &address);
+    desk.start().await;
+    let terms =
+        json!({"area": SUZHOU, "effective": "2099-04-01T00:00:00+08:00", "terms": {"floor": "1000.00"}});
+    let item = desk.browser("finance").prepare(json!({"set_area_terms": terms})).await;
+    link.send_replace(Link::DownAfterReview);
+    desk.browser("chief").click("approve", &item).await.in_state("unknown");
+    desk.kill();
+    assert_eq!(ledger.decisions("staff/32/finance").await, Vec::<String>::new(), "it was not sent");
+
+    let later =
+        ["send", "set-area-terms", "--area", SUZHOU, "--effective", "2099-04-01", "--terms-floor=800"];
+    ledger.secured.run("32", &later).await.done("");
+    link.send_replace(Link::Up);
+    desk.start().await;
+    assert_eq!(desk.browser("chief").outcome(&item).await.in_state("unknown")["is_given_up"], true);
+    let area = ledger.secured.run("32", &["query", "area", SUZHOU, "-o", "json"]).await.done("800.00");
+    assert!(!area.out.contains("1000.00"), "{area:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
