@@ -76,7 +76,9 @@ pub fn yes_or_no(yes: bool) -> &'static str {
 /// an id or a number, and stays as it is.
 pub fn chinese_part(text: &str) -> &str {
     let last = text.char_indices().rfind(|(_, letter)| *letter >= '\u{3000}');
-    last.map_or(text, |(at, letter)| &text[..at + letter.len_utf8()])
+    let (chinese, rest) = text.split_at(last.map_or(text.len(), |(at, letter)| at + letter.len_utf8()));
+    // Without a space, the rest belongs to it, as in a list of case numbers.
+    if rest.starts_with(' ') { chinese } else { text }
 }
 
 /// Finds the value whose `word` is in a text. The English part counts if there is one.

@@ -365,10 +365,6 @@ impl<'a> SheetWriter<'a> {
                     if kind == ColumnType::Day { ExcelDateTime::parse_from_str(text).ok() } else { None };
                 match day {
                     Some(day) => sheet.write_datetime_with_format(row, index, &day, style)?,
-                    // An id has no English part, whatever follows its last Chinese character.
-                    None if kind == ColumnType::Id => {
-                        sheet.write_string_with_format(row, index, text.as_ref(), style)?
-                    }
                     None => sheet.write_string_with_format(row, index, words::chinese_part(text), style)?,
                 }
             }
