@@ -56,7 +56,7 @@ pub async fn damage_node(country: &mut Country, processes: &mut Processes) -> Ve
 async fn live(country: &mut Country, processes: &mut Processes) -> Files {
     let cluster = &mut processes.cluster;
     let leader = cluster.address(LEADER);
-    operate(country, &leader, &["cluster", "snapshot"]).await;
+    purge_log(country, cluster).await;
     cluster.add_node(41_000_001);
     country
         .ledger
@@ -88,7 +88,7 @@ async fn live(country: &mut Country, processes: &mut Processes) -> Files {
     cluster.restart(LEADER).await.expect("it starts");
     country.disturbed_until = Some(std::time::Instant::now() + ANSWER_TIMEOUT);
     work(country).await;
-    operate(country, &leader, &["cluster", "snapshot"]).await;
+    purge_log(country, cluster).await;
     work(country).await;
     cluster.nodes[VICTIM].flags.push("--state-journal-keep=1KiB".into());
     cluster.restart(VICTIM).await.expect("it starts");
@@ -99,6 +99,18 @@ async fn live(country: &mut Country, processes: &mut Processes) -> Files {
     processes.cluster.converged().await.expect("it catches up");
     assert!(export(country, &victim).await.is_err(), "the journal must have a gap");
     older
+}
+
+/// Lets the leader drop its log, so that a node which lacks entries gets a snapshot, and with it a gap.
+async fn purge_log(country: &Country, cluster: &Cluster) {
+    operate(country, &cluster.address(LEADER), &["cluster", "snapshot"]).await;
+    wait_for(ANSWER_TIMEOUT, "the leader purges its log", async || {
+        let status = cluster.status(LEADER).await?;
+        // It keeps one entry of the snapshot.
+        let first_entry = status.last_log_index - status.log_entries + 1;
+        (status.snapshot_index > 1 && first_entry >= status.snapshot_index).then_some(())
+    })
+    .await;
 }
 
 /// Checks the records, the history, the revocation and the audit log of a node that has started.
