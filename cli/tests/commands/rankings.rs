@@ -288,8 +288,10 @@ async fn the_cost_of_idle_persons() {
         submit(&many.cluster.client, enrolments).await;
     }
 
-    let cost = async |nation: &Secured| {
+    for nation in [&few, &many] {
         nation.issue("staff", "staff/national/guo.wei");
+    }
+    let cost = async |nation: &Secured| {
         let before = cpu_time();
         for _ in 0..10 {
             nation.run("staff", &["risks", &month(&nation.cluster), "-o", "json"]).await.json(0);
