@@ -277,18 +277,22 @@ pub(crate) fn append_all<'a, T: Serialize + 'a>(
     }
 }
 
-/// Decodes at least the first `count` records of [`append_all`], and at most `max_records`.
+/// Decodes the first `count` records of [`append_all`], which has `max_records` at most.
 pub(crate) fn decode_first<T: DeserializeOwned>(
     bytes: &[u8],
     count: usize,
     max_records: usize,
 ) -> Result<Vec<T>, DecodeError> {
-    let Some((&VERSION, mut rest)) = bytes.split_first().filter(|_| count < max_records) else {
-        return decode_all(bytes, max_records);
+    let (read, rest): (fn(&mut Input<'_>) -> _, _) = match bytes.split_first().filter(|_| count < max_records)
+    {
+        Some((&VERSION, rest)) => (|input| decode_prefix(&mut input.bytes), rest),
+        Some((&EXTENDED_VERSION, rest)) => (|input| input.read_value(), rest),
+        _ => return decode_all(bytes, max_records),
     };
+    let mut input = Input { bytes: rest, has_later_field: false };
     let mut records = Vec::with_capacity(count);
-    while !rest.is_empty() && records.len() < count {
-        records.push(decode_prefix(&mut rest)?);
+    while !input.bytes.is_empty() && records.len() < count {
+        records.push(read(&mut input)?);
     }
     Ok(records)
 }

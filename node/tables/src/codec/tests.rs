@@ -152,3 +152,15 @@ fn a_damaged_length_allocates_nothing() {
     bytes[length..length + 8].copy_from_slice(&(u64::MAX / 64).to_le_bytes());
     assert_eq!(decode::<third::Record>(&bytes), Err(DecodeError::Layout));
 }
+
+#[test]
+fn the_first_records_of_a_chunk_are_decoded_without_the_others() {
+    for (records, version) in [(vec![new(None, None, None); 27], VERSION), (all(), EXTENDED_VERSION)] {
+        let mut bytes = Vec::new();
+        append_all(records.iter(), &mut bytes);
+        assert_eq!(bytes[0], version);
+        for count in 0..=64 {
+            assert_eq!(decode_first(&bytes, count, 64), Ok(records[..count.min(27)].to_vec()));
+        }
+    }
+}
