@@ -263,7 +263,7 @@ impl<K: Key, R> Table<K, R> {
         }
         let keys: Vec<K> = keys.collect();
         // The binary search in a chunk may look at any of its records.
-        self.rows.prefetch(keys.iter().map(|key| (self.chunk_of(*key) + 1) * CHUNK_LEN - 1));
+        self.rows.prefetch_and_keep(keys.iter().map(|key| (self.chunk_of(*key) + 1) * CHUNK_LEN - 1));
         keys.into_iter().map(|key| self.find(key)).collect()
     }
 
@@ -280,7 +280,7 @@ impl<K: Key, R> Table<K, R> {
             }
             found.push(row_id.map(RecordNo::new));
         }
-        self.rows.prefetch(found.iter().flatten().map(|number| number.row_id()));
+        self.rows.prefetch_and_keep(found.iter().flatten().map(|number| number.row_id()));
         if absent.is_empty() {
             return found;
         }

@@ -15,7 +15,8 @@ use core::ops::Range;
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 use tables::{
-    ChangeHasher, Chunks, Collection, HashIndex, MAX_FETCHED_CHUNKS, Part, Persistent, Sharded, Storage,
+    CHUNK_LEN, ChangeHasher, Chunks, Collection, HashIndex, MAX_FETCHED_CHUNKS, Part, Persistent, Sharded,
+    Storage,
 };
 
 /// The bytes of an outcome that are stored inline. A payment or a refund with one donor fits.
@@ -295,10 +296,14 @@ impl Requests {
                 break;
             }
         }
-        self.answers.prefetch(slots.iter().copied());
-        // Only used records stay in memory.
-        for slot in slots {
-            let _ = &self.answers[slot];
+        self.answers.prefetch_and_keep(slots.iter().copied());
+    }
+
+    /// Reads the slots from disk that this number of new answers will probably take. Free slots mostly lie side by side.
+    pub fn prefetch_free_slots(&self, count: usize) {
+        if let Some(&Reverse(lowest)) = self.free.peek() {
+            let lowest = lowest as usize;
+            self.answers.prefetch_and_keep(lowest..(lowest + count).next_multiple_of(CHUNK_LEN));
         }
     }
 

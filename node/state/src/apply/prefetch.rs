@@ -12,6 +12,8 @@ use std::sync::atomic::Ordering;
 
 /// The transactions whose records are fetched together. The ledger is locked while those are decoded.
 const TRANSACTIONS_PER_STEP: usize = 256;
+/// The earlier transactions that may still wait for their turn. Each takes a slot for its answer.
+const TRANSACTIONS_AHEAD: usize = 2_048;
 /// The dry runs whose reads overlap.
 const DRY_RUNS_PER_STEP: usize = 16;
 
@@ -31,7 +33,7 @@ impl State {
     pub async fn prefetch(&self, batch: &Batch) {
         let Ok((stamp, transactions)) = batch.content() else { return };
         for step in transactions.chunks(TRANSACTIONS_PER_STEP) {
-            retry(|| async { self.fetch_known_records(stamp, step) }).await;
+            retry(|| async { self.fetch_known_records(stamp, step, transactions.len()) }).await;
         }
 
         // The transactions of the cluster and of the nation are rare, and may do much work.
@@ -51,11 +53,15 @@ impl State {
         }
     }
 
-    fn fetch_known_records(&self, stamp: Stamp, transactions: &[Transaction]) {
+    fn fetch_known_records(&self, stamp: Stamp, transactions: &[Transaction], entry_len: usize) {
         let mut memory = self.inner.memory.write();
         if self.inner.poison.check().is_ok() {
             let _on_miss = OnMiss::Unwind.enter();
-            ledger::prefetch_from_disk(&mut memory.ledger, stamp, transactions);
+            let fetches: [&dyn Fn(&mut ledger::State); 2] =
+                [&|state| state.requests.prefetch_free_slots(TRANSACTIONS_AHEAD + entry_len), &|state| {
+                    ledger::prefetch_from_disk(state, stamp, transactions)
+                }];
+            overlap(fetches, |fetch| fetch(&mut memory.ledger));
         }
     }
 

@@ -19,6 +19,13 @@ fn records_read(state: &State) -> u64 {
     state.read_metrics().misses.get_or_create(&[("kind", "records")]).get()
 }
 
+/// Prefetches a batch, and then drops the records that nobody has used, as each earlier entry would.
+async fn prefetch_with_little_memory(state: &State, batch: &Batch) {
+    state.modify_unlogged(|ledger| ledger.keep_whole_chunks(false));
+    state.prefetch(batch).await;
+    state.modify_unlogged(ledger::State::trim_fetched);
+}
+
 #[tokio::test]
 async fn bindings_applications_fundings_expiries_and_debits_read_nothing_while_they_are_applied() {
     let log = books::log();
@@ -27,7 +34,7 @@ async fn bindings_applications_fundings_expiries_and_debits_read_nothing_while_t
     for (index, entry) in (1..).zip(&log.entries).skip(2) {
         (_root, state) = reopened(&state, None);
         let before = records_read(&state);
-        state.prefetch(entry.batch().expect("transactions")).await;
+        prefetch_with_little_memory(&state, entry.batch().expect("transactions")).await;
         assert!(records_read(&state) > before, "entry {index} needs no disk");
         entry.apply(&state).expect("apply");
         locked_reads.push(state.read_metrics().locked_reads.get());
@@ -56,19 +63,39 @@ async fn prefetching_leaves_no_trace_even_for_later_entries_and_without_a_cache(
     }
 }
 
-#[tokio::test]
-async fn a_dry_run_that_misses_a_free_slot_for_its_answer_leaves_it_free() {
+/// After its third entry, 200 slots for answers are free. The fourth takes 150 of them.
+fn log_with_free_slots() -> TestLog {
     let mut log = TestLog { entries: Vec::new(), ledger: ledger::State::new() };
     let mut author = EntryBuilder::new(0);
     author.begin();
     let area = RegisterArea { area: ledger::Area::new(320_700).expect("an area") };
     // The first answers are forgotten while later ones stay.
-    for (requests, hours) in [(200, 2), (100, 2), (0, 0), (1, 0)] {
+    for (requests, hours) in [(200, 2), (100, 2), (0, 0), (150, 0)] {
         (0..requests).for_each(|_| author.push(Caller::National, area.clone()));
         author.push(Caller::Node, Tick);
         log.push(Some((author.now, author.finish())));
         author.now = author.now.plus_ms(hours * HOUR_MS);
     }
+    log
+}
+
+#[tokio::test]
+async fn the_free_slots_for_answers_are_read_before_an_entry_is_applied() {
+    let log = log_with_free_slots();
+    let (_root, state) = replayed(&log, 3);
+    state.checkpoint().expect("checkpoint");
+
+    let locked_reads = state.read_metrics().locked_reads;
+    let before = (records_read(&state), locked_reads.get());
+    prefetch_with_little_memory(&state, log.entries[3].batch().expect("transactions")).await;
+    assert!(records_read(&state) > before.0, "the slots are in memory");
+    log.entries[3].apply(&state).expect("apply");
+    assert_eq!((locked_reads.get(), state.applied()), (before.1, log.at(4)));
+}
+
+#[tokio::test]
+async fn a_dry_run_that_misses_a_free_slot_for_its_answer_leaves_it_free() {
+    let log = log_with_free_slots();
     let (_root, state) = replayed(&log, 3);
     state.checkpoint().expect("checkpoint");
 

@@ -4,7 +4,7 @@
 //! others. The hand of the eviction goes round all chunks, and evicts the records that were not used since its last visit.
 
 use super::group::{CHUNKS_PER_GROUP, FetchedChunk, UsedBits};
-use super::{ALL_RECORDS, CHUNK_LEN, Chunks, RecordMask, Records};
+use super::{CHUNK_LEN, Chunks, RecordMask, Records};
 use crate::codec::{self, DecodeError};
 use crate::{EVICTION_STEPS, Part, PartName, Storage};
 use alloc::boxed::Box;
@@ -118,6 +118,18 @@ impl<T> Chunks<T> {
         }
     }
 
+    /// Like [`Chunks::prefetch`], but the records count as used, and so stay in memory when their chunks are trimmed.
+    pub fn prefetch_and_keep(&self, row_ids: impl Iterator<Item = usize> + Clone) {
+        if self.is_fully_resident() {
+            return;
+        }
+        let row_ids = row_ids.filter(|row_id| *row_id < self.len());
+        self.prefetch(row_ids.clone());
+        for row_id in row_ids {
+            let _ = &self[row_id];
+        }
+    }
+
     /// The number of chunks that were fetched since the last [`Chunks::trim_fetched`].
     pub fn fetched_count(&self) -> usize {
         self.fetched.len()
@@ -154,14 +166,15 @@ impl<T: Clone> Chunks<T> {
 
     /// Keeps these records in memory, too, and those that readers have fetched and used.
     pub(super) fn make_resident(&mut self, number: usize, extra: RecordMask) {
-        let used = self.fetched(number).map_or(0, |fetched| fetched.used.get());
+        let used = self.fetched(number).map_or(0, |fetched| fetched.used.get() & fetched.decoded());
         let chunk = self.chunk_mut(number);
         *chunk.used.0.get_mut() |= used;
         let wanted = chunk.resident | used | extra;
         self.set_resident(number, wanted);
     }
 
-    /// Drops the fetched chunks. Their used records become resident, or all their records if there is enough memory.
+    /// Drops the fetched chunks. Their used records become resident, or all decoded ones if there is enough memory.
+    /// Nothing is read from storage, because the caller holds up all other users of the table.
     pub fn trim_fetched(&mut self) {
         let mut numbers = Vec::new();
         while self.fetched.len() > 0
@@ -169,8 +182,8 @@ impl<T: Clone> Chunks<T> {
         {
             self.fetched.remove(number);
             // A clone of the table has the numbers of the fetched chunks, but not their records.
-            if self.fetched(number).is_some() {
-                self.make_resident(number, if self.keeps_whole_chunks { ALL_RECORDS } else { 0 });
+            if let Some(decoded) = self.fetched(number).map(FetchedChunk::decoded) {
+                self.make_resident(number, if self.keeps_whole_chunks { decoded } else { 0 });
             }
             numbers.push(number);
         }

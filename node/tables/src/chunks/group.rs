@@ -106,6 +106,14 @@ pub(super) struct FetchedChunk<T> {
     pub(super) used: UsedBits,
 }
 
+impl<T> FetchedChunk<T> {
+    /// The records that need no second read.
+    pub(super) fn decoded(&self) -> RecordMask {
+        let count = self.all_records.get().unwrap_or(&self.first_records).len();
+        !ALL_RECORDS.unbounded_shl(count as u32) // a chunk has 64 records at most
+    }
+}
+
 /// Consecutive chunks.
 pub(super) struct Group<T> {
     /// None while no chunk has a resident record or a mark.

@@ -133,3 +133,26 @@ fn chunks_that_nobody_uses_take_a_byte_each() {
     (0..2 * EVICTION_STEPS).for_each(|_| chunks.evict());
     assert_eq!(chunks.resident_bytes(0), FULL_CHUNKS);
 }
+
+#[test]
+fn trimming_reads_nothing() {
+    let mut records = Vec::new();
+    codec::append_all([7u64; CHUNK_LEN].iter(), &mut records);
+    let names = [0_u32, 1].map(|number| [&[9][..], &number.to_be_bytes()].concat());
+    let disk = Arc::new(BTreeMap::from(names.clone().map(|name| (name, records.clone()))));
+    for has_spare_memory in [false, true] {
+        let mut chunks = Chunks::<u64>::default();
+        chunks.attach_storage(disk.clone(), 9);
+        chunks.open(&names[1][1..], &records).expect("it was stored like this");
+        chunks.keep_whole_chunks(false);
+        chunks.prefetch_and_keep([3].into_iter());
+        // A query has asked for a later record, and given up at the second read.
+        chunks.fetch(0).used.mark_used(9);
+
+        // From here on, each read panics.
+        chunks.attach_storage(Arc::new(BTreeMap::new()), 9);
+        chunks.keep_whole_chunks(has_spare_memory);
+        chunks.trim_fetched();
+        assert_eq!([0, 3, 9].map(|row_id| chunks.is_resident(row_id)), [has_spare_memory, true, false]);
+    }
+}
