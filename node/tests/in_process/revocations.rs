@@ -38,6 +38,7 @@ async fn the_list_of_an_older_copy_of_the_authority_only_adds() {
     let nodes = nation.formed_of(vec![nation.settings(), nation.settings_of(OTHER, "other")]).await;
     let first = nation.certificate("first", &["province/41"]);
     let second = nation.certificate("second", &["province/44"]);
+    let third = nation.certificate("third", &["province/45"]);
     let issued = fs::read(nation.path("ca/issued")).expect("read");
     revoke(&nation, "ca", "province/41", "node");
     wait_until_revoked(&first, &nodes).await;
@@ -45,6 +46,9 @@ async fn the_list_of_an_older_copy_of_the_authority_only_adds() {
     fs::write(nation.path("ca/issued"), issued).expect("written");
     revoke(&nation, "ca", "province/44", "node");
     wait_until_revoked(&second, &nodes).await;
+    // A further list shows that each node has read its folders since it stored the second one.
+    revoke(&nation, "ca", "province/45", "node");
+    wait_until_revoked(&third, &nodes).await;
     for node in &nodes {
         assert!(is_revoked(&first, node).await);
     }
