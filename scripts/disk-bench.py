@@ -212,10 +212,12 @@ async def offer(name: str, rate: float, seconds: int, call: Callable[[], Awaitab
 
 async def measure(ledger: Ledger, process: int, share: float, seconds: int) -> dict[str, float]:
     ledger.command("query", "policy")
-    await ledger.connect(CONNECTIONS)
+    await ledger.connect(1)
     # These payments fill the caches.
     for _ in range(50):
         await ledger.pay(100)
+    # The node closes a new connection that stays silent for five seconds.
+    await ledger.connect(CONNECTIONS - 1)
     counters = {
         f"reads of {kind}": f'gongji_cache_misses_total{{kind="{kind}"}}' for kind in ("records", "keys", "pages")
     }
