@@ -74,6 +74,8 @@ pub(crate) struct Stalls {
     pub commit: StallDetector,
     /// Stalled while a sync of the log does not finish.
     pub sync: StallDetector,
+    /// Stalled while the ledger waits for reads from disk, and none of them finishes.
+    pub read: StallDetector,
     /// Stalled while a survey of the disk and the ledger does not finish.
     pub survey: StallDetector,
     /// On the leader: counts the samples since its election. That is no fault.
@@ -140,7 +142,7 @@ pub(crate) fn verdict(facts: Facts, stalls: &Stalls) -> Fitness {
         Fitness::NotApplying
     } else if stalls.commit.is_stalled() && !facts.has_lost_quorum {
         Fitness::NotDeciding
-    } else if stalls.sync.is_stalled() || stalls.survey.is_stalled() {
+    } else if stalls.sync.is_stalled() || stalls.read.is_stalled() || stalls.survey.is_stalled() {
         Fitness::DiskHangs
     } else if is_cut_off {
         Fitness::CutOff

@@ -75,6 +75,7 @@ fn sample(shared: &Shared) {
 
     let is_undecided = status.last_log > committed || clocks::is_skewed(consensus.clock_skew_ms());
     let syncs = consensus.sync_progress();
+    let reads = shared.state.read_metrics();
     let surveys = shared.surveys.progress();
 
     let mut stalls = progress.stalls.lock();
@@ -84,6 +85,7 @@ fn sample(shared: &Shared) {
     stalls.apply.sample(applied < committed, applied);
     stalls.commit.sample(leads && is_undecided, committed);
     stalls.sync.sample(syncs.is_pending, syncs.finished);
+    stalls.read.sample(reads.is_reading(), reads.ended());
     stalls.survey.sample(surveys.is_pending, surveys.finished);
     stalls.tenure.sample(leads, status.term);
 }

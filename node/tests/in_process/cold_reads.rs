@@ -1,6 +1,8 @@
 //! A read from disk holds up nobody but the one who needs it.
 
+use crate::console::get;
 use crate::family::{FATHER, HOSPITAL, SUZHOU, bind, month, populate, yuan};
+use crate::fitness::wait_for_metric;
 use crate::single_node::{NODE, SingleNode, settings};
 use crate::support::{TIMEOUT, wait_for};
 use client::{Caller, Insurance};
@@ -64,6 +66,30 @@ async fn a_payment_and_a_query_finish_while_the_read_of_a_query_or_a_dry_run_han
     assert_eq!(found.expect("it is answered").value.person, stranger(1));
     let again = while_its_read_hangs(&cluster, &gate, enrol(2).forecast()).await;
     assert!(format!("{again:?}").contains("PersonEnrolled"), "{again:?}");
+    cluster.node.shutdown().await;
+}
+
+#[tokio::test]
+async fn an_idle_node_whose_reads_hang_is_not_ready() {
+    let (_dir, cluster, gate) = start().await;
+    let suzhou = cluster.acting_as(Caller::agency(SUZHOU));
+    let enrol = |number| cluster.done(suzhou.enrol_person(stranger(number), Insurance::Employee, SUZHOU));
+    enrol(1).await;
+    futures::future::join_all((2..70).map(enrol)).await;
+    cluster.node.state().checkpoint().expect("checkpoint");
+
+    let (release, held) = mpsc::channel();
+    *gate.lock().unwrap() = Some(held);
+    let operator = async {
+        wait_for("a read from disk", async || gate.lock().unwrap().is_none().then_some(())).await;
+        wait_for_metric(&cluster.node, "gongji_unfit{why=\"disk_hangs\"} 1").await;
+        assert_eq!(get(&cluster.node, "/readyz").await.code, 503);
+        drop(release);
+        wait_for_metric(&cluster.node, "gongji_ready 1.0").await;
+    };
+    // On a slow machine, the query may time out meanwhile.
+    let person = stranger(1);
+    _ = tokio::join!(cluster.client.person(&person), operator);
     cluster.node.shutdown().await;
 }
 

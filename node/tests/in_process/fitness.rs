@@ -30,7 +30,7 @@ async fn wait_for_fitness(observer: &Node, subject: &Node, fitness: Fitness, spa
 }
 
 /// Waits until the metrics of a node have this line.
-async fn wait_for_metric(node: &Node, line: &str) {
+pub(crate) async fn wait_for_metric(node: &Node, line: &str) {
     wait_for(line, async || {
         get(node, "/metrics").await.body.lines().any(|found| found == line).then_some(())
     })

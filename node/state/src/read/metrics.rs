@@ -6,6 +6,7 @@ use crate::store::block_id::BlockKind;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
+use std::time::Instant;
 
 /// Counts the reads of a state. All clones share their figures.
 #[derive(Clone, Debug)]
@@ -20,6 +21,8 @@ pub struct ReadMetrics {
     pub lock_waits: Histogram,
     /// Called before each read. Tests use it to hold one back.
     pub before_read: Steps,
+    begun: Counter,
+    ended: Counter,
 }
 
 impl Default for ReadMetrics {
@@ -31,12 +34,25 @@ impl Default for ReadMetrics {
             read_times: histogram(),
             lock_waits: histogram(),
             before_read: Steps::default(),
+            begun: Counter::default(),
+            ended: Counter::default(),
         }
     }
 }
 
 impl ReadMetrics {
-    pub(crate) fn begin_read(&self, kind: BlockKind, on_miss: OnMiss) {
+    /// The number of reads that have ended, also with an error.
+    pub fn ended(&self) -> u64 {
+        self.ended.get()
+    }
+
+    /// True while a read waits for the disk.
+    pub fn is_reading(&self) -> bool {
+        self.ended() < self.begun.get()
+    }
+
+    /// Makes a read from disk, and notes it.
+    pub(crate) fn time_read<T>(&self, kind: BlockKind, on_miss: OnMiss, read: impl FnOnce() -> T) -> T {
         let kind = match kind {
             BlockKind::Keys => "keys",
             BlockKind::Page => "pages",
@@ -46,12 +62,18 @@ impl ReadMetrics {
         if on_miss == OnMiss::Stall {
             self.locked_reads.inc();
         }
+        let started = Instant::now();
+        self.begun.inc();
         self.before_read.at(kind);
+        let result = read();
+        self.ended.inc();
+        self.read_times.observe(started.elapsed().as_secs_f64());
+        result
     }
 
     /// Takes the ledger's lock, and notes the wait.
     pub(crate) fn time_lock<G>(&self, lock: impl FnOnce() -> G) -> G {
-        let started = std::time::Instant::now();
+        let started = Instant::now();
         let guard = lock();
         self.lock_waits.observe(started.elapsed().as_secs_f64());
         guard

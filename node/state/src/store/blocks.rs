@@ -11,7 +11,6 @@ use parking_lot::Mutex;
 use std::io::ErrorKind;
 use std::path::Path;
 use std::sync::Arc;
-use std::time::Instant;
 
 /// The memory of a cached block beside its bytes.
 const OVERHEAD_BYTES: usize = 160;
@@ -81,10 +80,7 @@ impl Blocks {
                 return Err(Fault::io("read block", Path::new(""), ErrorKind::WouldBlock.into()));
             }
             None => {
-                let started = Instant::now();
-                cache.metrics.begin_read(kind, self.on_miss);
-                let block = Arc::new(read()?);
-                cache.metrics.read_times.observe(started.elapsed().as_secs_f64());
+                let block = Arc::new(cache.metrics.time_read(kind, self.on_miss, read)?);
                 if kind != BlockKind::Chunk {
                     cache.insert(id, block.clone());
                 }
