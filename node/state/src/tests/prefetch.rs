@@ -70,12 +70,15 @@ fn log_with_free_slots() -> TestLog {
     author.begin();
     let area = RegisterArea { area: ledger::Area::new(320_700).expect("an area") };
     // The first answers are forgotten while later ones stay.
-    for (requests, hours) in [(200, 2), (100, 2), (0, 0), (150, 0)] {
+    for (requests, hours) in [(200, 2), (100, 2), (0, 0)] {
         (0..requests).for_each(|_| author.push(Caller::National, area.clone()));
         author.push(Caller::Node, Tick);
         log.push(Some((author.now, author.finish())));
         author.now = author.now.plus_ms(hours * HOUR_MS);
     }
+    // A province may not do this, and so these requests need nothing but their slots.
+    (0..150).for_each(|_| author.push(Caller::Province(area.area.province()), area.clone()));
+    log.push(Some((author.now, author.finish())));
     log
 }
 
