@@ -126,6 +126,7 @@ impl<T> Chunks<T> {
         let row_ids = row_ids.filter(|row_id| *row_id < self.len());
         self.prefetch(row_ids.clone());
         for row_id in row_ids {
+            // The access marks the record as used.
             let _ = &self[row_id];
         }
     }
