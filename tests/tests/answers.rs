@@ -12,23 +12,27 @@ use tests::harness::{run, wait_for};
 use tokio::net::TcpStream;
 use tonic::{Code, Status};
 
-/// Makes a gRPC call by hand, without timers of its own. Returns the status that the server sends.
-async fn raw_call(address: &str, method: &str, message: &impl Message, deadline: &str) -> Status {
+/// Makes a gRPC call by hand, without timers of its own. Returns the status that the server sends. Without a message, only
+/// the headers arrive.
+async fn raw_call(address: &str, method: &str, message: Option<&impl Message>, deadline: &str) -> Status {
     let stream = TcpStream::connect(address).await.expect("a node");
     let (mut client, connection) = h2::client::handshake(stream).await.expect("HTTP/2");
-    let connection = tokio::spawn(connection);
     let request = tonic::codegen::http::Request::post(format!("http://{address}/gongji.v1.{method}"))
         .header("content-type", "application/grpc")
         .header("te", "trailers")
         .header("grpc-timeout", deadline);
     let (answer, mut sending) =
         client.send_request(request.body(()).expect("a request"), false).expect("it is sent");
-    let mut frame = BytesMut::new();
-    frame.put_u8(0);
-    frame.put_u32(u32::try_from(message.encoded_len()).expect("a small message"));
-    message.encode(&mut frame).expect("there is room");
-    // Streams stay open, as if the caller had more to send.
-    sending.send_data(frame.freeze(), !method.ends_with("Stream")).expect("it is sent");
+    if let Some(message) = message {
+        let mut frame = BytesMut::new();
+        frame.put_u8(0);
+        frame.put_u32(u32::try_from(message.encoded_len()).expect("a small message"));
+        message.encode(&mut frame).expect("there is room");
+        // Streams stay open, as if the caller had more to send.
+        sending.send_data(frame.freeze(), !method.ends_with("Stream")).expect("it is sent");
+    }
+    // Nothing leaves before this, so the node cannot end the call between its headers and its message.
+    let connection = tokio::spawn(connection);
     let (head, mut body) = answer.await.expect("an answer").into_parts();
     while let Some(chunk) = body.data().await {
         let chunk: Bytes = chunk.expect("a piece");
@@ -49,7 +53,7 @@ async fn count_unknown(address: &str, deadlines: &[&str]) -> usize {
     let mut unknown = 0;
     for deadline in deadlines.iter().cycle().take(10 * deadlines.len()) {
         let request = SubmitRequest { transaction: Some(transaction()), seal: None };
-        let status = raw_call(address, "Ledger/Submit", &request, deadline).await;
+        let status = raw_call(address, "Ledger/Submit", Some(&request), deadline).await;
         match (status.code(), reason_of(&status)) {
             (Code::Ok, _) | (Code::Unavailable, Some(Reason::NoLeader)) => {}
             (Code::DeadlineExceeded, Some(Reason::OutcomeUnknown)) => unknown += 1,
@@ -66,11 +70,16 @@ fn an_expired_deadline_is_never_reported_as_cancelled() {
         let leader = cluster.leader().await;
         let address = cluster.nodes[leader].clients.clone();
         count_unknown(&address, &["500u", "2m", "7m", "30m", "2S"]).await;
+        let status = raw_call(&address, "Ledger/Submit", None::<&SubmitRequest>, "30m").await;
+        assert_eq!(
+            (status.code(), reason_of(&status)),
+            (Code::DeadlineExceeded, Some(Reason::OutcomeUnknown))
+        );
         let watch = WatchRequest { from_index: Some(1), ..Default::default() };
-        let status = raw_call(&address, "Ledger/Watch", &watch, "300m").await;
+        let status = raw_call(&address, "Ledger/Watch", Some(&watch), "300m").await;
         assert_eq!((status.code(), reason_of(&status)), (Code::DeadlineExceeded, Some(Reason::AnswerLate)));
         let batch = SubmitStreamRequest { sequence: 1, transactions: vec![transaction()], seal: None };
-        let status = raw_call(&address, "Ledger/SubmitStream", &batch, "300m").await;
+        let status = raw_call(&address, "Ledger/SubmitStream", Some(&batch), "300m").await;
         assert_eq!(
             (status.code(), reason_of(&status)),
             (Code::DeadlineExceeded, Some(Reason::OutcomeUnknown))
@@ -97,7 +106,8 @@ fn a_watch_from_a_future_index_is_refused() {
             );
             assert!(is_rejected, "node {node_index}: {refused:?}");
             let request = WatchRequest { from_index: Some(newest + 1_000), ..Default::default() };
-            let status = raw_call(&cluster.nodes[node_index].clients, "Ledger/Watch", &request, "60S").await;
+            let status =
+                raw_call(&cluster.nodes[node_index].clients, "Ledger/Watch", Some(&request), "60S").await;
             let reported = metadata_of(&status, "newest").and_then(|newest| newest.parse::<u64>().ok());
             assert!(
                 reported.is_some_and(|reported| (newest..newest + 1_000).contains(&reported)),
@@ -113,7 +123,7 @@ fn a_watch_from_a_future_index_is_refused() {
         let address = &cluster.nodes[leader].clients;
         wait_for(CONVERGE_TIMEOUT, "a transaction", async || {
             let request = SubmitRequest { transaction: Some(transaction()), seal: None };
-            (raw_call(address, "Ledger/Submit", &request, "5S").await.code() == Code::Ok).then_some(())
+            (raw_call(address, "Ledger/Submit", Some(&request), "5S").await.code() == Code::Ok).then_some(())
         })
         .await;
         for entry in next {
