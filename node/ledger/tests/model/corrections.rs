@@ -38,7 +38,7 @@ impl Model {
 
     /// The status that a deceased person had, unless there is a reason against the request.
     fn status_before_death(&self, mut reasons: Reasons, person: Person) -> Result<InsuranceStatus, Refusal> {
-        let insured = self.insured(person);
+        let Some(insured) = self.persons.get(&person) else { return reasons.refuse(Refusal::PersonUnknown) };
         reasons.add_if(insured.status != InsuranceStatus::Deceased, Refusal::NotDeceased);
         reasons.check()?;
         Ok(insured.life.death.map_or(InsuranceStatus::Stopped, |death| death.before))
