@@ -46,17 +46,27 @@ impl CommandOutput {
     }
 }
 
-/// Runs the program in English, without settings from the environment.
-pub async fn gongji<S: AsRef<OsStr>>(arguments: impl IntoIterator<Item = S>) -> CommandOutput {
+/// The program in English, without settings from the environment.
+pub fn command<S: AsRef<OsStr>>(arguments: impl IntoIterator<Item = S>) -> tokio::process::Command {
     let mut command = tokio::process::Command::new(env!("CARGO_BIN_EXE_gongji"));
     command.args(arguments).env("GONGJI_LANG", "en").env_remove("GONGJI_ADDR");
-    run(command).await
+    command
+}
+
+/// Runs the program.
+pub async fn gongji<S: AsRef<OsStr>>(arguments: impl IntoIterator<Item = S>) -> CommandOutput {
+    run(command(arguments)).await
 }
 
 /// Runs a command to its end.
-pub async fn run(mut command: tokio::process::Command) -> CommandOutput {
+pub async fn run(command: tokio::process::Command) -> CommandOutput {
+    run_within(HANG_TIMEOUT, command).await
+}
+
+/// Runs a command whose work grows with the size of the test.
+pub async fn run_within(timeout: Duration, mut command: tokio::process::Command) -> CommandOutput {
     command.stdin(std::process::Stdio::null()).kill_on_drop(true);
-    let result = tokio::time::timeout(HANG_TIMEOUT, command.output()).await;
+    let result = tokio::time::timeout(timeout, command.output()).await;
     let output = result.expect("it ends in time").expect("the program runs");
     let text = |bytes: Vec<u8>| String::from_utf8(bytes).expect("UTF-8");
     CommandOutput {

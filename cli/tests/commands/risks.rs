@@ -1,12 +1,11 @@
 //! The patterns of kinship that `gongji risks` gives to programs, in a synthetic month.
 
 use crate::family::{HOSPITAL, SUZHOU, ZHENGZHOU, month, populate, yuan};
-use crate::program::start_single_node;
+use crate::program::{HANG_TIMEOUT, command, run_within, start_single_node};
 use crate::single_node::SingleNode;
 use client::{Caller, InstitutionKind, Insurance, Kinship, Prepared, Receipt, Yuan};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
-use serde_json::Value;
 
 const PHARMACY: &str = "P41010000001";
 const CROOKED_PHARMACY: &str = "P41010000002";
@@ -147,9 +146,9 @@ async fn planted_schemes_are_among_the_first_rows() {
     }
 
     let month = month(&cluster);
-    let report: Value =
-        serde_json::from_str(&cluster.gongji(["risks", &month, "-o", "json"]).await.done("").out)
-            .expect("JSON");
+    let timeout = HANG_TIMEOUT * u32::try_from(payments.div_ceil(200_000)).expect("a small number");
+    let risks = command(["risks", &month, "-o", "json", "--addr", &cluster.address()]);
+    let report = run_within(timeout, risks).await.json(0);
     let rows = report["risks"].as_array().expect("rows");
     let row_of = |scheme| rows.iter().position(|row| row["person"] == person(scheme * gap, 0));
     let places: Vec<_> = (0..SCHEMES).map(row_of).collect();
