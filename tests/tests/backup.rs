@@ -259,19 +259,19 @@ fn the_backup_page_restores_every_acknowledged_payment() {
 
         // One node is left. The first commands only inspect it.
         machines.kill(&voters);
-        let survivor = machines.path(voters[1], "/var/lib/gongji/1");
+        let survivor = machines.path(voters[0], "/var/lib/gongji/1");
         let before = contents(&survivor);
         let inspected = machines.run_block("The majority of the voters is lost", 0).await;
         assert_eq!(inspected[0].code, Some(2), "{}", inspected[0].stderr);
         assert!(inspected[0].stdout.contains("MAY BE MISSING"), "{}", inspected[0].stdout);
         machines.run_block_ok("The majority of the voters is lost", 1).await;
         assert_eq!(contents(&survivor), before, "the old data directory was changed");
-        wait_for_leader(&machines, voters[1]).await;
-        machines.assert_decided(voters[1], &acknowledged);
-        assert_eq!(machines.repeated(voters[1]), [true, true]);
-        assert_eq!(machines.gongji(&format!("audit --addr {}:7701", voters[1]), "").code, Some(0));
-        let lost = index_of(&machines.credit(voters[1], 1));
-        machines.kill(&[voters[1]]);
+        wait_for_leader(&machines, voters[0]).await;
+        machines.assert_decided(voters[0], &acknowledged);
+        assert_eq!(machines.repeated(voters[0]), [true, true]);
+        assert_eq!(machines.gongji(&format!("audit --addr {}:7701", voters[0]), "").code, Some(0));
+        let lost = index_of(&machines.credit(voters[0], 1));
+        machines.kill(&[voters[0]]);
 
         // All machines and their disks are lost.
         fs::rename(machines.path(voters[0], "/var/lib/gongji"), machines.path(voters[0], "/var/lib/old"))
