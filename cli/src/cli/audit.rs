@@ -37,6 +37,11 @@ pub fn run(args: AuditArgs) -> Result<Exit> {
     };
     bar.finish_and_clear();
     let report = report?;
+    if report.index == 0 {
+        let message = tr!("{} has no ledger to audit", provinces::node_label(report.node));
+        let next = tr!("the same command for a member of the cluster");
+        return Err(CliError::new(Exit::WrongCluster, message).next(next).into());
+    }
     args.output.print(&report, || show::line(render(&report)));
     Ok(if report.findings.is_empty() { Exit::Done } else { Exit::Differs })
 }

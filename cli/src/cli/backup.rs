@@ -88,7 +88,9 @@ pub fn run(command: BackupCommand) -> Result<Exit> {
         BackupCommand::Save { nodes, out, changes } => block_on(save::save(&nodes, &out, changes)),
         BackupCommand::Log { nodes, out } => block_on(archive::log(&nodes, &out)),
         BackupCommand::Inspect { from, output } => Ok(inspect(&from, output)?),
-        BackupCommand::Verify { choice, scratch } => Ok(verify(&choice, scratch)?),
+        BackupCommand::Verify { choice, scratch } => {
+            Ok(verify(&choice, scratch, &tr!("--scratch with a folder on a disk"))?)
+        }
     }
 }
 
@@ -118,21 +120,39 @@ fn inspect(from: &Path, output: Output) -> Result<Exit, CliError> {
             Output::Table => {
                 show::line(format!("{}\n{}", path.display(), describe(head)));
                 show::line(tr!(
-                    "  can be restored to any log index from {} to {reach}",
+                    "  if intact, it can be restored to any log index from {} to {reach}",
                     head.index,
                     last_index
                 ));
             }
         }
     }
-    Ok(if folder.backups.is_empty() { Exit::NotFound } else { Exit::Done })
+    let Some(newest) = folder.plan_restore(None) else {
+        return Err(CliError::new(Exit::NotFound, tr!("there is no backup in {place}", from.display()))
+            .next(format!("ls -l {}", from.display())));
+    };
+    if let Some((first, last)) = folder.gap(&newest) {
+        show::warning(tr!(
+            "log entries {from} to {until} are missing in {place}, and later ones are there",
+            first,
+            last,
+            from.display()
+        ));
+    }
+    if output == Output::Table {
+        show::next_step(tr!(
+            "gongji backup verify --from {}, because only the heads of the files were read",
+            from.display()
+        ));
+    }
+    Ok(Exit::Done)
 }
 
-fn verify(choice: &Choice, scratch: Option<PathBuf>) -> Result<Exit, CliError> {
+/// `without_room` is the next step if there is no place for the temporary folder.
+fn verify(choice: &Choice, scratch: Option<PathBuf>, without_room: &str) -> Result<Exit, CliError> {
     let source = choice.or_last_written()?.source()?;
     let parents = scratch.map_or_else(|| scratch_parents(&source.path), |parent| vec![parent]);
-    let scratch = TempDir::new(SCRATCH_NAME, &parents)
-        .map_err(|error| error.next(tr!("--scratch with a folder on a disk")))?;
+    let scratch = TempDir::new(SCRATCH_NAME, &parents).map_err(|error| error.next(without_room))?;
     let state = rebuild(&source, scratch.path()).map_err(from_fault)?;
     let report = node::offline::audit::audit(&state, source.backup.node, &AuditProgress::default());
     state.close();

@@ -79,7 +79,7 @@ pub enum ClusterCommand {
     Demote(OneNode),
     /// Removes a learner from the cluster for good
     Remove(OneNode),
-    /// Hands leadership over to another voter, for example before maintenance of the leader's machine
+    /// Transfers leadership to another voter, for example before maintenance of the leader's machine
     HandOver {
         #[command(flatten)]
         nodes: Nodes,
@@ -262,7 +262,13 @@ async fn replace(nodes: &Nodes, lost: u64, member: &Member) -> Result<(), CliErr
     let operator = Operator::connect(nodes).await?;
     let members = operator.node.status().await?.nodes;
     let is_member = members.iter().any(|status| status.node == lost);
-    if !is_member && members.iter().all(|status| status.node != new) {
+    // A finished replacement looks like one with a mistyped id, unless the province still has its lost node.
+    let is_lost = |status: &v1::NodeStatus| {
+        status.node != new
+            && status.node / NODE_IDS_PER_PROVINCE == new / NODE_IDS_PER_PROVINCE
+            && matches!(status.role(), v1::Role::Down | v1::Role::Unreachable)
+    };
+    if !is_member && (members.iter().all(|status| status.node != new) || members.iter().any(is_lost)) {
         let text = tr!("node {lost} is not a member", lost);
         return Err(operator.node.call_error("replace")(proto::status::status(Reason::MemberUnknown, &text)));
     }

@@ -77,7 +77,7 @@ pub fn recover(args: &Recover) -> Result<Exit, CliError> {
     let (remains, new_cluster) =
         node::offline::backup::recover(&args.from, &founder, args.before_entry, !args.accept_loss)
             .map_err(from_fault)?;
-    show::line(describe_remains(&remains, args.before_entry));
+    show::line(describe_remains(&remains, args));
     let Some(new_cluster) = new_cluster else {
         let message = tr!("nothing was done: the loss was not accepted");
         let better = match args.before_entry {
@@ -97,21 +97,24 @@ pub fn recover(args: &Recover) -> Result<Exit, CliError> {
 }
 
 /// Describes the surviving data, and what may be missing.
-fn describe_remains(remains: &RecoveryReport, panicked_entry: Option<u64>) -> String {
+fn describe_remains(remains: &RecoveryReport, args: &Recover) -> String {
     let RecoveryReport { node, cluster, last, time, committed, truncated, history_gaps } = remains;
     let time = time.map(|time| tr!(", of {}", format_stamp(time))).unwrap_or_default();
     let index = last.index;
     let term = last.term;
-    let mut lines = vec![
-        tr!(
+    let end = match args.before_entry {
+        Some(_) => {
+            tr!("node {node} of cluster {cluster}: its log is used up to index {index}", node, cluster, index)
+        }
+        None => tr!(
             "node {node} of cluster {cluster}: its log ends at index {index}, term {term}",
             node,
             cluster,
             index,
             term
-        ) + &time,
-        tr!("entries up to {committed} are known to be decided", committed),
-    ];
+        ),
+    };
+    let mut lines = vec![end + &time, tr!("entries up to {committed} are known to be decided", committed)];
     if *committed < index {
         let first = committed + 1;
         lines.push(tr!("entries {first} to {index} are not known to be decided. They count as decided: payments in them may have been acknowledged", first, index));
@@ -123,7 +126,9 @@ fn describe_remains(remains: &RecoveryReport, panicked_entry: Option<u64>) -> St
     for gap in history_gaps {
         lines.push(tr!("MISSING FROM THE HISTORY: no journal has entries {first} to {last}. The balances include them, but feeds, receipts and exports do not", gap.first, gap.last));
     }
-    lines.push(match panicked_entry {
+    lines.push(match args.before_entry {
+        // Only the replay of the log shows whether the entry panics.
+        Some(first) if !args.accept_loss => tr!("NOT CHECKED YET: whether entry {first} meets a bug. If it does, --accept-loss leaves out the entries from there on. Otherwise it refuses, because they may have been acknowledged", first),
         Some(first) => tr!("LEFT OUT: the entries from {first} on. None of them was acknowledged, unless a node with another version has applied it", first),
         None => tr!("MAY BE MISSING: everything that the other nodes decided and this one never received"),
     });

@@ -39,7 +39,7 @@ pub struct SendArgs {
     #[arg(long, value_name = "UUID", value_parser = request_id, global = true)]
     request_id: Option<RequestId>,
     /// Change nothing, and show the outcome that the transaction would have now
-    #[arg(long, visible_alias = "dry-run", global = true)]
+    #[arg(long = "dry-run", visible_alias = "forecast", global = true)]
     forecast: bool,
     /// The longest time to wait for the outcome. After that, it is unknown
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = crate::config::value::duration, global = true)]

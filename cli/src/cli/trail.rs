@@ -25,7 +25,7 @@ pub fn run(args: &TrailArgs) -> Result<Exit, CliError> {
     let (lines, broken) = admin_log::read(data_dir).map_err(from_fault)?;
     lines.iter().for_each(show::line);
     if let Some(place) = broken {
-        return Err(differs(tr!("the admin log was changed before or at {place}", place)));
+        return Err(differs(tr!("the audit log was changed before or at {place}", place)));
     }
 
     let stored = admin_log::end_files(data_dir).map_err(from_fault)?;
@@ -33,7 +33,7 @@ pub fn run(args: &TrailArgs) -> Result<Exit, CliError> {
         check_end(data_dir, path, keys.as_deref())?;
     }
     if !stored.contains(&admin_log::latest_end_file(data_dir)) {
-        let message = tr!("the admin log has no signed end, so it may have been written anew or cut off");
+        let message = tr!("the audit log has no signed end, so it may have been written anew or cut off");
         // Versions that did not sign have left such logs.
         if keys.is_some() || lines.iter().any(|line| admin_log::mentions_signature(line)) {
             return Err(differs(message));
@@ -48,11 +48,11 @@ pub fn run(args: &TrailArgs) -> Result<Exit, CliError> {
 fn check_end(data_dir: &Path, path: &Path, published: Option<&[WitnessKey]>) -> Result<(), CliError> {
     let file = path.display();
     let end = SignedEnd::parse(&read(path)?);
-    let end = end.ok_or_else(|| differs(tr!("{file} is not the signed end of an admin log", file)))?;
+    let end = end.ok_or_else(|| differs(tr!("{file} is not the signed end of an audit log", file)))?;
     let SignedEnd { node, day, line, .. } = &end;
     if !end.is_in(data_dir).map_err(from_fault)? {
         return Err(differs(tr!(
-            "the admin log was written anew or cut off: it lacks line {line} of {day}, which {file} has signed",
+            "the audit log was written anew or cut off: it lacks line {line} of {day}, which {file} has signed",
             line,
             day,
             file
@@ -68,7 +68,7 @@ fn check_end(data_dir: &Path, path: &Path, published: Option<&[WitnessKey]>) -> 
     } else if end.is_signed_by(&keys) {
         eprintln!(
             "{}",
-            tr!("node {node} has signed the admin log up to line {line} of {day}", node, line, day)
+            tr!("node {node} has signed the audit log up to line {line} of {day}", node, line, day)
         );
     } else {
         return Err(differs(tr!("{file} is not signed with the key of node {node}", file, node)));

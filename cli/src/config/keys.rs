@@ -107,7 +107,7 @@ pub const KEYS: &[Key] = keys! {
     "state.memory": ValueKind::Size, None;
     /// Number of transactions after which the state is written to disk; a restart applies later ones again
     "state.checkpoint_transactions": ValueKind::Count, Some("1000000");
-    /// Size of the journal that is kept for watchers of past transactions; unlimited if not set
+    /// Size of the journal that is kept for feeds, receipts and exports; unlimited if not set
     "state.journal_keep": ValueKind::Size, None;
     /// Snapshots kept on disk, at least 2
     "state.snapshots_kept": ValueKind::Count, Some("2");

@@ -46,6 +46,15 @@ async fn a_running_node_is_audited() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_without_a_ledger_passes_no_audit() {
+    let dir = tempfile::tempdir().expect("a folder");
+    let node = Node::start(settings(NODE, dir.path())).await.expect("it starts");
+    gongji(["audit", "--addr", &address(&node)]).await.failed(9, "has no ledger to audit");
+    node.shutdown().await;
+    gongji(["audit", "--data-dir", text(dir.path())]).await.failed(9, "has no ledger to audit");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_stopped_node_is_audited_from_its_files_and_what_is_wrong_is_found() {
     let (dir, cluster) = start_single_node().await;
     let data = dir.path().join("node");

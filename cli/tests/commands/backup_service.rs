@@ -100,6 +100,23 @@ async fn damaged_archives_are_fetched_again_and_a_restore_does_not_stop_short() 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn inspect_names_a_gap_and_what_it_has_not_read() {
+    let mut service = Service::new(1).await;
+    let folder = service.folder.clone();
+    let inspect = async || gongji(["backup", "inspect", text(&folder)]).await;
+    inspect().await.failed(4, "there is no backup in");
+    for _ in 0..3 {
+        service.run(Duration::ZERO, "35").await;
+    }
+    let whole = inspect().await.done("if intact, it can be restored");
+    assert!(whole.out.contains("only the heads") && !whole.err.contains("missing"), "{whole:?}");
+    let archives = files(&folder, "log");
+    fs::remove_file(&archives[archives.len() - 2]).expect("removed");
+    let with_gap = inspect().await;
+    assert!(with_gap.err.contains("are missing in"), "{with_gap:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_restore_ends_at_a_time() {
     let mut service = Service::new(1).await;
     let hour = Duration::from_secs(3_600);

@@ -125,6 +125,10 @@ async fn only_a_member_is_replaced_and_only_by_another_node() {
     assert_eq!((overview.nodes.len(), overview.margin.map(|margin| margin.voters)), (3, Some(3)));
 
     nodes.pop().expect("three").kill().await;
+    // A first run was interrupted, and the second one names the wrong node.
+    cluster(&nodes[0], &["add-learner", "--wait", &words(&new)]).await.done("");
+    let mistyped = cluster(&nodes[0], &["replace", "13000007", &words(&new)]).await;
+    mistyped.failed(3, "13000007 is not a member");
     // The command is idempotent.
     for _ in 0..2 {
         cluster(&nodes[0], &["replace", "13000001", &words(&new)]).await.done("is no longer a member");

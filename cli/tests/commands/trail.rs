@@ -31,7 +31,7 @@ async fn a_trail_that_was_written_anew_or_cut_off_does_not_fit_its_signed_end() 
     let trail = async |more: &[&str]| gongji([&["trail", text(&data)], more].concat()).await;
     for more in [&[][..], &["--witnesses", &witnesses, "--end", &kept]] {
         let output = trail(more).await.done("in good order");
-        assert!(output.err.contains("has signed the admin log up to line"), "{output:?}");
+        assert!(output.err.contains("has signed the audit log up to line"), "{output:?}");
     }
 
     // The lines of all days go into the last file, in case the test runs at midnight.

@@ -25,9 +25,9 @@ macro_rules! causes {
 
 causes! {
     /// The disk is full, or the user's quota.
-    DISK_FULL = 10 "df -h {place}; make room, then start the node again"
+    DISK_FULL = 10 "df -h {place}; make room, then start the program again"
     /// The disk has free bytes, but no room for another file.
-    NO_INODES = 10 "df -i {place}: no more files fit on this disk; delete some, then start the node again"
+    NO_INODES = 10 "df -i {place}: no more files fit on this disk; delete some, then start the program again"
     /// The file system is mounted read-only. Linux does this after an error of the disk.
     READ_ONLY = 10 "the disk can only be read, as after an error: dmesg | tail; mount it for writing, then start the node again"
     /// The file system can be written, but this process sees it read-only, as a service does outside of its folders.
@@ -170,7 +170,7 @@ mod tests {
     #[test]
     fn each_next_step_names_its_place() {
         let path = Path::new("/d/sm/redo");
-        assert_eq!(DISK_FULL.hint_for(path), "df -h /d/sm/redo; make room, then start the node again");
+        assert_eq!(DISK_FULL.hint_for(path), "df -h /d/sm/redo; make room, then start the program again");
         assert!(NOT_A_FOLDER.hint_for(path).starts_with("ls -ld /d/sm;"));
         assert!(ALL.iter().all(|cause| !cause.hint_for(path).contains('{')));
     }

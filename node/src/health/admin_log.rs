@@ -273,7 +273,7 @@ fn day_files(folder: &Path) -> std::io::Result<Vec<PathBuf>> {
 /// Fails if a file cannot be read.
 pub fn read(data_dir: &Path) -> Result<(Vec<String>, Option<String>), Fault> {
     let folder = data_dir.join(FOLDER);
-    let failed = |source| Fault::io("read the admin log", &folder, source);
+    let failed = |source| Fault::io("read the audit log", &folder, source);
     let mut lines = Vec::new();
     let mut broken = None;
     let mut previous_hash = None;

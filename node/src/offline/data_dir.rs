@@ -401,8 +401,12 @@ fn other_cluster_fault(path: &Path, theirs: [u8; 16], ours: [u8; 16]) -> Fault {
     Fault::wrong_directory(path, what, hint)
 }
 
-/// Refuses a directory that has files but no `VERSION`, because it may belong to something else.
+/// Refuses a directory that has files. Without `VERSION`, it may belong to something else.
 fn check_unused(path: &Path) -> Result<(), Fault> {
+    if path.join(VERSION).exists() {
+        let hint = "if an earlier run of this command has filled it, start the node; otherwise give an empty directory";
+        return Err(Fault::wrong_directory(path, "it already has the data of a node", hint));
+    }
     let entries = fs::read_dir(path).map_err(|error| Fault::io("list data directory", path, error))?;
     for entry in entries {
         let name = entry.map_err(|error| Fault::io("list data directory", path, error))?.file_name();

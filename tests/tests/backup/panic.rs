@@ -121,6 +121,16 @@ fn a_bug_in_a_rule_stops_payments_only_until_the_procedure_is_done() {
             "{too_early:?}"
         );
 
+        let line = format!(
+            "gongji recover --from /var/lib/gongji/1 --data-dir /var/lib/gongji/2 --before-entry {last}"
+        );
+        let line = format!("{line} --node 11000002=10.0.11.1:7700,10.0.11.1:7701");
+        let preview = tests::program::finish(machines.shell(VOTERS[0], &line), b"");
+        assert!(
+            preview.stdout.contains("NOT CHECKED YET") && !preview.stdout.contains("LEFT OUT"),
+            "{preview:?}"
+        );
+
         machines.run_block_ok("All nodes stop at one entry", 0).await;
         wait_for_leader(&machines, VOTERS[0]).await;
         machines.run_block_ok("Afterwards: the other nodes", 0).await;

@@ -47,7 +47,8 @@ impl Proof {
             return Ok(());
         }
         let choice = Choice::of_file(path.into());
-        if blocking(move || verify(&choice, None)).await? != Exit::Done {
+        let without_room = tr!("--out with a folder on a disk that has room");
+        if blocking(move || verify(&choice, None, &without_room)).await? != Exit::Done {
             return Err(CliError::new(Exit::Differs, tr!("the audit of the backup has findings"))
                 .next("gongji audit"));
         }

@@ -226,7 +226,8 @@ fn what_an_interrupted_command_has_written_makes_room_for_the_next() {
     fs::create_dir(path.join("sm")).expect("a folder");
     dir.set_cluster(A).expect("finished");
     drop(dir);
-    assert!(DataDir::reserve(&path, 1).is_err() && path.join("sm").exists(), "a finished one is kept");
+    let refusal = DataDir::reserve(&path, 1).err().expect("it is finished").to_string();
+    assert!(refusal.contains("already has the data of a node") && path.join("sm").exists(), "{refusal}");
 }
 
 #[test]
