@@ -226,7 +226,7 @@ fn what_an_interrupted_command_has_written_makes_room_for_the_next() {
     fs::create_dir(path.join("sm")).expect("a folder");
     dir.set_cluster(A).expect("finished");
     drop(dir);
-    let refusal = DataDir::reserve(&path, 1).err().expect("it is finished").to_string();
+    let refusal = DataDir::reserve(&path, 1).expect_err("it is finished").to_string();
     assert!(refusal.contains("already has the data of a node") && path.join("sm").exists(), "{refusal}");
 }
 
