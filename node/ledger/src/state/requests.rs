@@ -204,6 +204,15 @@ impl Requests {
         None
     }
 
+    /// The highest slot that has an answer.
+    fn last_used_slot(&self) -> Option<usize> {
+        let count = self.answers.len();
+        let near_end = (count.saturating_sub(CHUNK_LEN)..count).rfind(|slot| self.answers[*slot].is_some());
+        // A day after a bulk load, millions of empty slots lie below, and they are on disk. The buckets are in memory.
+        let in_use = self.by_second.values().flat_map(|second| &second.slots);
+        near_end.or_else(|| in_use.max().map(|slot| *slot as usize))
+    }
+
     /// Puts an answer into a slot, or empties it.
     fn put(&mut self, slot: u32, answer: Option<Remembered>) {
         let new_identity = answer.as_ref().map(|(identity, _)| *identity);
@@ -369,10 +378,7 @@ impl Persistent for Requests {
             }
         }
 
-        let mut used = self.answers.len();
-        while used > 0 && self.answers[used - 1].is_none() {
-            used -= 1;
-        }
+        let used = self.last_used_slot().map_or(0, |slot| slot + 1);
         if used < self.answers.len() {
             self.answers.truncate(used);
             self.free.retain(|Reverse(slot)| (*slot as usize) < used);

@@ -108,3 +108,38 @@ async fn a_dry_run_that_misses_a_free_slot_for_its_answer_leaves_it_free() {
     assert!(records_read(&state) > before, "the slot is in memory");
     log.assert_replays_to_end(&state, "after the dry run");
 }
+
+/// The reads under the lock of the tick that forgets the last answer of a bulk load, whose other answers are forgotten already.
+async fn locked_reads_after_bulk_load(requests: usize) -> u64 {
+    let mut log = TestLog { entries: Vec::new(), ledger: ledger::State::new() };
+    let mut author = EntryBuilder::new(0);
+    author.begin();
+    let area = RegisterArea { area: ledger::Area::new(320_700).expect("an area") };
+    // The third entry empties the slots of the first, and the fourth those above them.
+    for requests in [requests, 1, 0, 0] {
+        (0..requests).for_each(|_| author.push(Caller::National, area.clone()));
+        author.push(Caller::Node, Tick);
+        log.push(Some((author.now, author.finish())));
+        author.now = author.now.plus_ms(2 * HOUR_MS);
+    }
+    let (_root, state) = replayed(&log, 3);
+    state.checkpoint().expect("checkpoint");
+    let highest = log.entries[1].first().map(|(_, sent, _)| (sent.request, sent.caller)).expect("a request");
+    assert!(state.modify_unlogged(|ledger| ledger.requests.get(highest).is_some()));
+    assert!(log.ledger.requests.get(highest).is_none(), "the fourth entry must forget it");
+
+    let locked_reads = state.read_metrics().locked_reads;
+    let before = locked_reads.get();
+    prefetch_with_little_memory(&state, log.entries[3].batch().expect("transactions")).await;
+    log.entries[3].apply(&state).expect("apply");
+    assert_eq!(state.applied(), log.at(4));
+    locked_reads.get() - before
+}
+
+#[tokio::test]
+async fn forgetting_the_last_answer_of_a_bulk_load_does_not_read_the_empty_slots_below_it() {
+    let few = locked_reads_after_bulk_load(640).await;
+    let many = locked_reads_after_bulk_load(6_400).await;
+    assert!(few > 0, "the slots stay in memory");
+    assert!(many < 10, "{many} reads under the lock for 100 empty chunks, and {few} for 10");
+}
