@@ -107,6 +107,15 @@ impl Limits {
         self.enum_values.get(enum_name)
     }
 
+    /// Notes the values that one field accepts. The fields of an enum share its schema, so the value for "none" stays only
+    /// if all of them accept it. An optional field can be left out instead.
+    fn add_enum_values(&mut self, enum_name: &str, accepted: &BTreeSet<String>) {
+        let means_none = |value: &String| value.ends_with("_UNSPECIFIED");
+        let known = self.enum_values.entry(enum_name.into()).or_insert_with(|| accepted.clone());
+        known.retain(|value| !means_none(value) || accepted.contains(value));
+        known.extend(accepted.iter().filter(|value| !means_none(value)).cloned());
+    }
+
     /// Finds the limits of all fields of a message, which stands at a path in an accepted transaction.
     fn visit(&mut self, message: &MessageDescriptor, path: &str, accepted: &Value) {
         for field in message.fields() {
@@ -147,7 +156,7 @@ impl Limits {
                 Kind::Enum(enum_values) => {
                     let accepted = values.iter().filter(|value| accepts((*value).clone()).is_some());
                     let accepted = accepted.filter_map(|value| Some(value.as_str()?.to_owned()));
-                    self.enum_values.entry(enum_values.name().into()).or_default().extend(accepted);
+                    self.add_enum_values(enum_values.name(), &accepted.collect());
                     json!({})
                 }
                 _ => json!({}),

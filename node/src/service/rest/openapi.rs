@@ -399,3 +399,31 @@ fn the_description_of_the_routes_is_current() {
         );
     }
 }
+
+#[test]
+fn a_required_enum_offers_no_value_that_means_none() {
+    let document = document(&routes(""));
+    let schemas = document["components"]["schemas"].as_object().expect("the schemas");
+    let mut required = Vec::new();
+    for (name, schema) in schemas {
+        for field in schema["required"].as_array().into_iter().flatten().filter_map(Value::as_str) {
+            required.push((format!("{name}.{field}"), &schema["properties"][field]));
+        }
+    }
+    for (path, methods) in document["paths"].as_object().expect("the paths") {
+        let parameters = methods["get"]["parameters"].as_array().into_iter().flatten();
+        let needed = parameters.filter(|parameter| parameter["required"] == true);
+        required.extend(needed.map(|parameter| (path.clone(), &parameter["schema"])));
+    }
+    let enums = required.iter().filter_map(|(place, schema)| {
+        let name = schema["$ref"].as_str()?.rsplit('/').next()?;
+        Some((place.as_str(), schemas[name]["enum"].as_array()?))
+    });
+    let enums: Vec<_> = enums.collect();
+    // Another transaction has the same enum in an optional field.
+    assert!(enums.iter().any(|(place, _)| *place == "PayPremium.premium"));
+    for (place, values) in enums {
+        let means_none = |value: &str| value.ends_with("_UNSPECIFIED");
+        assert!(!values.iter().filter_map(Value::as_str).any(means_none), "{place} offers {values:?}");
+    }
+}
