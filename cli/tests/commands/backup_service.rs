@@ -136,6 +136,8 @@ async fn a_stalled_service_is_reported_although_that_of_a_province_works() {
     service.run(Duration::ZERO, "35").await;
     let nation = &service.nation;
     nation.cluster.later(Duration::from_secs(11 * 60));
+    // A node believes a clock that was set only after its next comparison, which an entry brings about.
+    nation.cluster.done(nation.cluster.national().register_area("320700")).await;
     nation.issue("provincial", "operator/32");
     let other = tempfile::tempdir_in(nation.dir.path()).expect("a folder");
     nation.run("provincial", &["backup", "run", "--out", text(other.path())]).await.done("saved");
