@@ -109,7 +109,7 @@ function family() {
   const payment = recoveredPayment;
   const [refund, wrong] = submit(hospital('refund', { payment, amount: '40.00' }), zhengzhou('recover', { payment, amount: '7.00', file: 'YB-11' }));
   submit(
-    hospital('reverse', { original: refund.request_id }), zhengzhou('reverse', { original: wrong.request_id }),
+    zhengzhou('reverse', { original: wrong.request_id }), hospital('reverse', { original: refund.request_id }),
     zhengzhou('recover', { payment, amount: '100.00', file: 'YB-12' }),
     zhengzhou('set_quota', { relation: his.at, amount: '250.00' }),
     suzhou('set_quota', { relation: hers.at, amount: '200.00' }),
@@ -154,7 +154,8 @@ test('an account that its province keeps has no balance', async () => {
   allSay([page, ...printed], '由本省记账，账本不掌握', '待退回本省账簿');
   for (const text of [page, printed[0]]) assert.match(text, /^本人账户由..记账，余额以该省医保平台为准/);
   const { account } = JSON.parse(gongji('query', 'person', DAUGHTER, '-o', 'json')).person;
-  assert.equal(account.available, '4000.00', 'programs get the fields of the API');
+  // The recall has freed 4000.00, and the recovery has returned 100.00 to the balance.
+  assert.equal(account.available, '4100.00', 'programs get the fields of the API');
 });
 
 test('with such an account, the first line counts only the money of relatives, and says so', async () => {

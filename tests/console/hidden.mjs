@@ -31,6 +31,8 @@ export const HIDDEN_FIELDS = {
   'The sources, their frozen sums and their rows say the same.': 'Person.donors,holds Account.offers Relation.sequence Grant.relation,state',
   'The list of what was added to quotas has these times.': 'Account.raised_on,raises Relation.raised_at',
   'The desk names a clerk and writes a slip with them.': 'Grant.decision RetainedMoney.relation',
+  'The pages name the area into which an office was merged. `gongji query person` has the office.': 'Person.office Account.office',
+  'With them, `gongji reenter` decides whether a restore has lost a bill.': 'FindPaymentResponse.lost_after,is_revised',
   'Its reference finds a booking.': 'Booking.area,position',
   'The use, the reasons for cash and the steps of the payment say the same.':
     'Payment.premium,own_skipped,reason_text,reinstated RefundRecord.partial RefundPart.quota',
@@ -57,7 +59,8 @@ export const HIDDEN_FIELDS = {
   'The flow shows amounts.': 'Flow.payments',
 
   // Nodes.
-  'They serve the libraries.': 'ServerInfoResponse.version,batch_max,message_bytes_max,instance,ledger,applied_index,witness_key',
+  'They serve the libraries.': 'ServerInfoResponse.version,batch_max,message_bytes_max,instance,ledger,applied_index,witness_key,rule_level',
+  'It concerns the founding of a cluster, and `gongji status` names the command that is missing.': 'StatusResponse.scheme_not_started',
   'Operators get them from `gongji status`. The pages show the warnings and the fitness that follow from them.': `Margin.unfit
     StatusResponse.cluster,term,ledger,rule_level,provinces_without_fund Member.node,peer_address
     NodeStatus.term,committed_index,leader,changing,ledger_ahead_ms,known_rule_level,applied_a_minute,commit,left_behind
