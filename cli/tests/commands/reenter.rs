@@ -71,6 +71,13 @@ const CASES: &[Case] = {
             0,
             2,
         ),
+        entered(
+            "the same, while the quota cannot give the refund again",
+            Cancelled,
+            &["B 250", "X -200 of=A valid=0", "Y -200 of=A"],
+            250,
+            3,
+        ),
         entered("a cancellation before its settlement", Nothing, &["X -200 of=A", "A 200"], 0, 2),
         entered(
             "a database's words for nothing",

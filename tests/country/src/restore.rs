@@ -134,6 +134,17 @@ async fn is_paid(country: &Country, row: &Row) -> bool {
     items(&found["payments"]).iter().any(|payment| sum(&payment["legs"], "refunded") == 0)
 }
 
+/// Notes the time of the refund of a cancellation that replaces a reversed one. It is that of the old refund, if the
+/// quota cannot give the money again.
+async fn note_refund_time(country: &mut Country, row: &Row) {
+    let path = format!("/v1/institutions/{}/payments/{}", row.code, row.bill());
+    let found = country.read(&Role::Nation, &path).await;
+    let at = text(&items(&found["payments"][0]["refunds"]).last().expect("a refund")["at"]).to_owned();
+    country.tell(format!("the refund of {} is of {at}", row.bill()));
+    let hospital = country.bill_mut(row.bill()).hospital.expect("a hospital");
+    country.hospitals[hospital].earlier_refunds.insert(row.setl_id.clone(), at);
+}
+
 /// A province enters the rows that its tills have made or reversed since the backup, which had the rows `before`.
 async fn reenter(country: &mut Country, province: &str, before: &[Row]) {
     let after = aided_rows(country);
@@ -155,7 +166,7 @@ async fn reenter(country: &mut Country, province: &str, before: &[Row]) {
     let stands = |bill: &str| after.iter().filter(|row| row.bill() == bill).count() == 1;
     let mut unpaid = BTreeSet::new();
     void.iter().filter(|row| row.cancels.is_none()).for_each(|row| country.note_aid(row.bill(), 0));
-    let mut uncovered = note_rows(country, new.iter().collect());
+    let mut uncovered = note_rows(country, new.iter().collect()).await;
     for row in void.iter().filter(|row| row.cancels.is_some() && stands(row.bill())) {
         if country.can_undo(row.bill()) || is_paid(country, row).await {
             country.note_aid(row.bill(), -row.aid);
@@ -165,7 +176,7 @@ async fn reenter(country: &mut Country, province: &str, before: &[Row]) {
     }
     // Each round may use the quota that the cancellations of the last one have freed.
     for _ in 0..uncovered.len() {
-        uncovered = note_rows(country, uncovered);
+        uncovered = note_rows(country, uncovered).await;
     }
     unpaid.extend(uncovered.iter().map(|row| row.bill().to_owned()));
     let due: BTreeSet<String> = unpaid.iter().filter(|bill| stands(bill)).cloned().collect();
@@ -182,12 +193,15 @@ async fn reenter(country: &mut Country, province: &str, before: &[Row]) {
 }
 
 /// Notes settlements and cancellations in their order. Returns the rows of the bills that the quotas do not cover.
-fn note_rows<'a>(country: &mut Country, mut rows: Vec<&'a Row>) -> Vec<&'a Row> {
+async fn note_rows<'a>(country: &mut Country, mut rows: Vec<&'a Row>) -> Vec<&'a Row> {
     let mut uncovered = BTreeSet::new();
     for row in &rows {
         if row.cancels.is_some() {
             // The refund of a cancellation that this one has replaced is undone first.
             if !country.bill_mut(row.bill()).last_refund.is_empty() {
+                if !country.can_undo(row.bill()) {
+                    note_refund_time(country, row).await;
+                }
                 country.note_aid(row.bill(), -row.aid);
             }
             country.note_aid(row.bill(), 0);

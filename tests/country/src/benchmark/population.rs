@@ -63,6 +63,7 @@ impl Population {
             signature: SIGNATURES[number % SIGNATURES.len()],
             refund_flag: None,
             rows: Vec::new(),
+            earlier_refunds: Default::default(),
             filed_days: Default::default(),
             is_closed: false,
         };

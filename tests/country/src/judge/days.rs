@@ -1,6 +1,7 @@
 //! Every hospital's days balance with its platform: by their sums (3201), and row by row (9101, 3202, 9102).
 
 use super::Finding;
+use crate::calendar::add_days;
 use crate::country::Country;
 use crate::parties::hospital::Hospital;
 use crate::parties::rows::{self, Row};
@@ -23,7 +24,7 @@ pub async fn compare(country: &Country, first: Date) -> Vec<Finding> {
             if let Some(flag) = hospital.refund_flag {
                 data["REFD_SETL_FLAG"] = flag.into();
             }
-            let comparison = Comparison { country, hospital, data };
+            let comparison = Comparison { country, hospital, first, data };
             if let Err(difference) = comparison.run().await {
                 let text = format!("{code} compares {}: {difference}", comparison.data);
                 findings.push(Finding { subject: Subject::hospital(index), text });
@@ -37,6 +38,7 @@ pub async fn compare(country: &Country, first: Date) -> Vec<Finding> {
 struct Comparison<'a> {
     country: &'a Country,
     hospital: &'a Hospital,
+    first: Date,
     data: Value,
 }
 
@@ -50,9 +52,20 @@ impl Comparison<'_> {
         }
     }
 
+    /// A row as the gateway counts it in sums. It finds no refund from before the day that precedes the period.
+    fn as_summed(&self, row: &Row) -> Row {
+        // Midnight in China, at the beginning of that day.
+        let earliest = format!("{}T16:00:00", add_days(self.first, -2));
+        match self.hospital.earlier_refunds.get(&row.setl_id) {
+            Some(at) if *at < earliest => row.without_aid(),
+            _ => row.clone(),
+        }
+    }
+
     async fn compare_sums(&self, rows: &[&Row]) -> Result<(), String> {
+        let rows: Vec<Row> = rows.iter().map(|row| self.as_summed(row)).collect();
         let mut data = self.data.clone();
-        for (name, sum) in rows::sums(rows) {
+        for (name, sum) in rows::sums(&Vec::from_iter(&rows)) {
             data[name] = sum.into();
         }
         let output = self.ask("3201", json!({"data": data})).await?;

@@ -59,6 +59,7 @@ pub fn parties(mut rng: StdRng, clock: Clock, folder: &Path, ledger: Ledger) -> 
             signature: *SIGNATURES.choose(&mut rng).expect("a family"),
             refund_flag,
             rows: Vec::new(),
+            earlier_refunds: Default::default(),
             filed_days: Default::default(),
             is_closed: false,
         }
