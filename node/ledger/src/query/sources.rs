@@ -58,7 +58,7 @@ pub struct Spendable {
 }
 
 /// The money that would pay a person's bill at an institution, or at any open one in the person's own area.
-/// The state must be that of a [`preview`](crate::preview), because quotas expire and limits begin anew while
+/// The state must be that of a [`dry_run`](crate::dry_run), because quotas expire and limits begin anew while
 /// nothing is decided.
 pub fn spendable(state: &State, person: PersonNo, institution: Option<Institution>) -> Spendable {
     let payee = institution.and_then(|institution| state.institutions.get(institution));

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 /// Enrols a person. Insurance 310 comes with a personal account. A person has one insurance at a
 /// time (rule `person-one-insurance`). For a known person, this changes the kind or the area, or begins again after a
 /// termination. From `level::AGENCY_COUNTERS` on, the national agency may enrol, too (rules `person-enrolment` and
-/// `outside-leaving`). [`insurer`](super::insurer) says who may replace which insurance.
+/// `outside-leaving`). [`insurer`] says who may replace which insurance.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EnrolPerson {
     /// The person.

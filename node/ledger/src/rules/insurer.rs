@@ -1,4 +1,4 @@
-//! Who may give a person another insurance, from [`level::INSURER_TABLE`](crate::level::INSURER_TABLE) on (rule
+//! Who may give a person another insurance, from [`level::INSURER_TABLE`] on (rule
 //! `person-insurer`), and the order of insurances (rule `person-order`).
 //!
 //! This file has no verb. `EnrolPerson` and `ProposeRelation` consult the table, and the rule book prints it. The
