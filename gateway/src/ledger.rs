@@ -2,6 +2,7 @@
 
 use crate::error::{GatewayError, into_receipt};
 use crate::ids::{self, MessageHash};
+use crate::lost_days::LostDays;
 use crate::message::{MoneyTransaction, SETTLEMENTS};
 use crate::{clock, trace};
 use client::v1::{Original, Payment, ReconcileRow, ReviseBill, Settle, Settled, TrackCancellation};
@@ -334,6 +335,11 @@ impl LedgerClient {
             }
         }
         Ok(rows)
+    }
+
+    /// The days whose payments a restore may have lost.
+    pub async fn lost_days(&self) -> Result<Option<LostDays>, GatewayError> {
+        LostDays::ask(&self.client.within(DAY_QUERY_TIMEOUT), &self.institution).await
     }
 
     /// A person's recent payment of a bill that stands under a code that is not this institution's, if the gateway may read it.

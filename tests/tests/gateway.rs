@@ -19,6 +19,7 @@ mod pass_through;
 mod platform;
 mod programs;
 mod random;
+mod restored;
 mod retries;
 mod vendor;
 

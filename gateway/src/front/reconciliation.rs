@@ -20,7 +20,7 @@ impl Front {
             _ => ["stmt_begndate", "stmt_enddate"],
         };
         let sum = sums::sum_aid(&exchange.ledger, &exchange.data, days).await;
-        let sums::AidSum { aid, assumed, unanswered } = sum.clone().unwrap_or_default();
+        let sums::AidSum { aid, assumed, unanswered, restored_on } = sum.clone().unwrap_or_default();
         let without_aid = |data: &mut Fields| {
             data.add_fen("acct_pay", -exchange.quirks().account(0, aid))?;
             data.add_fen("acct_mulaid_pay", -aid)?;
@@ -46,6 +46,13 @@ impl Front {
                 "the sums leave out cancellations without an answer",
                 &text,
             );
+        }
+        // This is no incident. The area would take the aid out of each claim that has one.
+        if let Some(day) = restored_on {
+            let text = format!(
+                "共济账本于 {day} 从备份恢复，本期间的共济支付可能不全。如合计不一致，请核对明细（3202）"
+            );
+            answer.append_message("warn_msg", &text);
         }
         Ok(answer)
     }

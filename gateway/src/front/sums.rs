@@ -5,8 +5,11 @@ use crate::clock;
 use crate::error::GatewayError;
 use crate::fields::Fields;
 use crate::ledger::{LedgerClient, Parts, fen};
+use crate::lost_days::LostDays;
 use client::v1::{Payment, ReconcileRow};
 use futures::TryStreamExt;
+use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 use std::pin::pin;
 
 /// The fields of a settlement by which sums are grouped, and their usual names in a request for sums.
@@ -29,7 +32,7 @@ pub(super) fn booked_on(info: &Fields) -> Option<String> {
 }
 
 /// The aid in some sums.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct AidSum {
     /// The aid of settlements less that of cancellations, in fen.
     pub aid: i64,
@@ -37,6 +40,15 @@ pub(super) struct AidSum {
     pub assumed: u32,
     /// The payments with a cancellation whose outcome is unknown. It is not counted.
     pub unanswered: u32,
+    /// The day of a restore that may have lost aid of the period.
+    pub restored_on: Option<String>,
+}
+
+/// The days of some sums.
+struct Period {
+    days: Vec<String>,
+    /// One day more at each end. Around midnight, the ledger's day is another one than the platform's.
+    around: RangeInclusive<String>,
 }
 
 /// Sums the aid for the days between two fields of `data`, and for the classes that `data` names.
@@ -46,17 +58,21 @@ pub(super) async fn sum_aid(
     names: [&str; 2],
 ) -> Result<AidSum, GatewayError> {
     let days = book::period(data, names)?;
-    // Around midnight, the ledger's day is another one than the platform's.
     let around = days.first().zip(days.last()).and_then(|(first, last)| clock::adjacent_days(first, last));
     let [before, after] = around.ok_or(GatewayError::Unknown)?;
-    let rows = book::rows_by_payment(ledger, [vec![before], days.clone(), vec![after]].concat()).await?;
+    let mut searched: BTreeSet<String> = days.iter().chain([&before, &after]).cloned().collect();
+    let lost = ledger.lost_days().await?.filter(|lost| days.iter().any(|day| lost.contains(day)));
+    searched.extend(lost.iter().flat_map(LostDays::days_of_reentry));
+    let period = Period { days, around: before..=after };
+
+    let rows = book::rows_by_payment(ledger, searched.into_iter().collect()).await?;
     if rows.is_empty() {
         ledger.check_access().await?;
     }
-    let mut sum = AidSum::default();
+    let mut sum = AidSum { restored_on: lost.as_ref().map(LostDays::last), ..AidSum::default() };
     let mut payments = pin!(book::payments(ledger, rows.keys().cloned().collect()));
     while let Some(payment) = payments.try_next().await? {
-        sum.add(&payment, &rows[&payment.payment], data, &days);
+        sum.add(&payment, &rows[&payment.payment], data, &period);
     }
     Ok(sum)
 }
@@ -101,8 +117,8 @@ fn ledger_day(row: &ReconcileRow) -> Option<String> {
 }
 
 impl AidSum {
-    /// Adds a payment and its cancellation. `rows` are those of the ledger around the days.
-    fn add(&mut self, payment: &Payment, rows: &[ReconcileRow], data: &Fields, days: &[String]) {
+    /// Adds a payment and its cancellation. `rows` are those of the ledger's days that were searched.
+    fn add(&mut self, payment: &Payment, rows: &[ReconcileRow], data: &Fields, period: &Period) {
         let Some(classes) = rows.first().and_then(|row| match_classes(payment, row, data)) else { return };
 
         let cancellations = Cancellations::of(data);
@@ -123,7 +139,8 @@ impl AidSum {
                 aid: -aid,
             });
         } else if payment.cancellations.iter().any(|cancellation| cancellation.unanswered > 0) {
-            self.unanswered += u32::from(classes.is_included);
+            let is_near = rows.iter().filter_map(ledger_day).any(|day| period.around.contains(&day));
+            self.unanswered += u32::from(classes.is_included && is_near);
         } else {
             for row in refunds {
                 let refunded_aid =
@@ -135,7 +152,7 @@ impl AidSum {
         for entry in entries {
             let is_wanted = entry.aid > 0 || cancellations == Cancellations::Counted;
             let day = entry.platform_day.as_ref().or(entry.ledger_day.as_ref());
-            if !is_wanted || entry.aid == 0 || !day.is_some_and(|day| days.contains(day)) {
+            if !is_wanted || entry.aid == 0 || !day.is_some_and(|day| period.days.contains(day)) {
                 continue;
             }
             if classes.is_included {

@@ -2,12 +2,9 @@
 
 use super::{TillRow, first_aid};
 use crate::error::GatewayError;
+use crate::lost_days::{CLOCK_MARGIN, at_platform};
 use crate::{clock, ids};
 use client::{Client, Reason};
-use std::time::Duration;
-
-/// The time by which a platform's clock may be behind the ledger's.
-const CLOCK_MARGIN: Duration = Duration::from_secs(10 * 60);
 
 /// The reason why people must look at a bill.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -78,7 +75,7 @@ pub(super) async fn about(client: &Client, rows: &[&TillRow]) -> Result<Option<D
     let lost_after = client.lost_after(&settlement.institution).await?.value;
     let time = format!("{} {}", settlement.day, settlement.time);
     let may_be_lost = lost_after.is_some_and(|after| {
-        let earliest = clock::date_time(after.max(std::time::UNIX_EPOCH + CLOCK_MARGIN) - CLOCK_MARGIN);
+        let earliest = clock::date_time(at_platform(after));
         time >= earliest || earliest.starts_with(&time)
     });
     let is_future = settlement.day > clock::date_time(std::time::SystemTime::now() + CLOCK_MARGIN);

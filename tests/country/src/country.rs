@@ -58,6 +58,8 @@ pub struct Country {
     pub disturbed_until: Option<Instant>,
     /// True on the last day. The refund of a bill on it would hold a move back for a week, beyond the end of the test.
     pub are_tills_closed: bool,
+    /// The day on which the ledger was restored.
+    pub restored_on: Option<Date>,
     /// The last number that a message, a bill, a card or a case has got.
     pub serial: Cell<u32>,
 }

@@ -38,6 +38,7 @@ pub async fn lose_and_restore(country: &mut Country, processes: &mut Processes) 
     judge::compare_books(country).await;
 
     country.ledger.addresses = vec![processes.restore_from_backup(&country.ledger).await];
+    country.restored_on = Some(country.clock.today());
     country.tell("all nodes are lost, and the backup is restored".into());
     judge::compare_restored_senders(country, &senders).await;
     let unpaid = |bill: &Bill| Bill::new(bill.number.clone(), bill.patient, bill.hospital, bill.province);

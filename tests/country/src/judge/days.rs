@@ -95,10 +95,25 @@ impl Comparison<'_> {
         self.country.post(self.hospital, &message).await.ok_or(format!("{infno} has no answer"))
     }
 
-    /// Returns the output of a message that must be done without a warning.
+    /// The day of the restore, if a gateway sums up a period with it.
+    fn restore_in_sums(&self) -> Option<Date> {
+        let has_gateway = !self.country.province(self.hospital.area).calls_ledger();
+        self.country.restored_on.filter(|day| has_gateway && *day >= self.first)
+    }
+
+    /// Returns the output of a message that must be done, with no other warning than that of the restore.
     async fn ask(&self, infno: &'static str, input: Value) -> Result<Value, String> {
         let mut answer: Value = serde_json::from_slice(&self.send(infno, input).await?).expect("JSON");
-        let is_clean = answer["infcode"] == 0 && answer["warn_msg"].is_null();
-        if is_clean { Ok(answer["output"].take()) } else { Err(format!("{infno} is answered with {answer}")) }
+        let is_warning_right = match self.restore_in_sums().filter(|_| infno != "9101") {
+            Some(day) => answer["warn_msg"].as_str().is_some_and(|text| {
+                text.starts_with(&format!("共济账本于 {day} 从备份恢复")) && text.ends_with("（3202）")
+            }),
+            None => answer["warn_msg"].is_null(),
+        };
+        if answer["infcode"] == 0 && is_warning_right {
+            Ok(answer["output"].take())
+        } else {
+            Err(format!("{infno} is answered with {answer}"))
+        }
     }
 }

@@ -89,6 +89,7 @@ pub fn parties(mut rng: StdRng, clock: Clock, folder: &Path, ledger: Ledger) -> 
         last_family: None,
         disturbed_until: None,
         are_tills_closed: false,
+        restored_on: None,
         serial: Default::default(),
     }
 }

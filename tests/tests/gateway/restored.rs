@@ -1,0 +1,127 @@
+//! Sums of days whose payments a restore has lost.
+
+use super::books::{Hospital, Row, groups};
+use super::hospital::{HOSPITAL, gateway_for};
+use super::national::day;
+use gateway::PersonKey;
+use gateway::reentry::{TillRow, reenter};
+use serde_json::{Value, json};
+use std::path::{Path, PathBuf};
+use tests::harness::run;
+use tests::program;
+
+const PATIENT: &str = "TEST-ID-1";
+const WARNING: &str = "从备份恢复";
+
+fn gongji(arguments: &[&str]) {
+    let output = program::run(arguments, b"");
+    assert_eq!(output.code, Some(0), "{output:?}");
+}
+
+fn text(path: &Path) -> &str {
+    path.to_str().expect("a path")
+}
+
+impl Hospital {
+    fn save_backup(&self) -> PathBuf {
+        let backup = self.cluster.path().join("a.backup");
+        gongji(&["backup", "save", "--addr", &self.cluster.address(0), "--out", text(&backup)]);
+        backup
+    }
+
+    async fn restore(&mut self, backup: &Path) {
+        self.cluster.kill_all();
+        let new = self.cluster.add_node();
+        let lost = self.cluster.member(0);
+        let node = &mut self.cluster.nodes[new];
+        (node.peers, node.clients) = (lost.peer_address, lost.api_address);
+        let founder = format!("{}={},{}", node.id, node.peers, node.clients);
+        gongji(&["restore", "--from", text(backup), "--data-dir", text(&node.data), "--node", &founder]);
+        self.cluster.start_node(new).await;
+        self.client = self.cluster.client_of(new);
+        self.gateway = gateway_for(&self.client, &self.platform.serve().await);
+    }
+
+    /// Sends sums. Returns true if they balance, and true if the answer names the restore.
+    async fn compare(&self, infno: &str, sums: &Value) -> (bool, bool) {
+        let answer = self.send(infno, sums).await;
+        assert_eq!(answer["infcode"], 0, "{answer}");
+        let warning = answer["warn_msg"].as_str();
+        assert!(warning.is_none_or(|text| text.contains(WARNING)), "{answer}");
+        (answer["output"]["stmtinfo"]["stmt_rslt"] == "0", warning.is_some())
+    }
+
+    fn till_row(&self, row: &Row, cancels: Option<&Row>) -> TillRow {
+        TillRow {
+            institution: HOSPITAL.into(),
+            msgid: self.msgid(),
+            setl_id: row.text("setl_id").into(),
+            cancels: cancels.map(|settlement| settlement.text("setl_id").into()),
+            is_void: false,
+            psn_no: row.text("psn_no").into(),
+            person: PersonKey::new("sandbox").person("01", PATIENT).to_string(),
+            aid: "9.00".parse().expect("an amount"),
+            is_aid_of_ledger: true,
+            classes: ["insutype", "clr_type", "clr_optins"].map(|name| row.text(name).into()),
+            day: row.day().into(),
+            time: "12:00:00".into(),
+        }
+    }
+}
+
+fn empty_day(ago: i32) -> Value {
+    let day = day(ago);
+    Row::sums(&[], json!({"stmt_begndate": day, "stmt_enddate": day}))
+}
+
+#[test]
+fn rows_that_are_entered_days_later_count_on_their_own_days() {
+    run(async |seed| {
+        let mut hospital = Hospital::open(seed).await;
+        let backup = hospital.save_backup();
+        hospital.platform.books.lock().day = day(5);
+        let standing = hospital.settle(PATIENT, "390", "11").await;
+        let cancelled = hospital.settle(PATIENT, "390", "11").await;
+        hospital.platform.books.lock().day = day(3);
+        let cancellation = hospital.cancel(&cancelled).await;
+        let lost = vec![
+            hospital.till_row(&standing, None),
+            hospital.till_row(&cancelled, None),
+            hospital.till_row(&cancellation, Some(&cancelled)),
+        ];
+        let rows = [standing, cancelled, cancellation];
+        assert_eq!(rows.each_ref().map(Row::aid), [900, 900, -900]);
+
+        hospital.restore(&backup).await;
+        for sums in groups(&rows) {
+            assert_eq!(hospital.compare("3201", &sums).await, (false, true), "{sums}");
+        }
+
+        let report = reenter(&hospital.client, lost, false).await.expect("an answer");
+        assert_eq!((report.entered, report.differences), (3, Vec::new()));
+        for sums in groups(&rows) {
+            assert_eq!(hospital.compare("3201", &sums).await, (true, true), "{sums}");
+        }
+        let claim = Row::sums(&rows, json!({"begndate": rows[0].day(), "enddate": rows[2].day()}));
+        assert_eq!(hospital.compare("3203", &claim).await, (true, true));
+        assert!(hospital.compare("3201", &empty_day(0)).await.0, "the day of their entry has none of them");
+    });
+}
+
+#[test]
+fn other_days_have_no_warning() {
+    run(async |seed| {
+        let mut hospital = Hospital::open(seed).await;
+        let kept = hospital.settle(PATIENT, "390", "11").await;
+        assert_eq!(kept.aid(), 900);
+        let sums = groups(&[kept]).remove(0);
+        assert_eq!(hospital.compare("3201", &sums).await, (true, false));
+
+        let backup = hospital.save_backup();
+        hospital.restore(&backup).await;
+        assert_eq!(hospital.compare("3201", &sums).await, (true, true));
+        for ago in [3, -1] {
+            assert_eq!(hospital.compare("3201", &empty_day(ago)).await, (true, false), "{ago}");
+        }
+    });
+}
