@@ -69,9 +69,15 @@ pub fn date_of(text: &str) -> Option<String> {
     from_digits(&format!("{digits}000000")).map(date)
 }
 
-/// The day before a date, and the day after another one.
-pub fn adjacent_days(first: &str, last: &str) -> Option<[String; 2]> {
-    Some([date(midnight(first)? - DAY), date(midnight(last)? + DAY)])
+/// The date before another one.
+pub fn day_before(day: &str) -> Option<String> {
+    Some(date(midnight(day)? - DAY))
+}
+
+/// So many days that follow a date.
+pub fn days_after(day: &str, count: u32) -> Option<Vec<String>> {
+    let start = midnight(day)?;
+    Some((1..=count).map(|number| date(start + DAY * number)).collect())
 }
 
 fn midnight(text: &str) -> Option<SystemTime> {

@@ -12,7 +12,7 @@
 //! * `archive` reads and writes files, and `budget` limits the memory of all that are in progress.
 //! * `patient_locks` serializes the messages about one patient.
 //! * `monitor`, `trace` and `incidents` have the metrics and the log lines.
-//! * [`reentry`] enters what a restored ledger has lost, and `lost_days` tells the sums where to find it.
+//! * [`reentry`] enters what a restored ledger has lost, and `lost_days` tells the days of that loss.
 //!
 //! Only the gateway sees names and identity numbers. They never reach a node, a log or an error.
 #![deny(missing_docs)]

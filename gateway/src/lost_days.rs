@@ -10,8 +10,6 @@ use uuid::Uuid;
 
 /// The time by which a platform's clock may be behind the ledger's.
 pub const CLOCK_MARGIN: Duration = Duration::from_secs(10 * 60);
-/// The time after a restore in which rows must be entered again for sums to find them.
-const REENTRY_TIME: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 const INFO_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The days from the last payment that the last restore has kept until that restore.
@@ -30,7 +28,8 @@ impl LostDays {
             Err(error) => return Err(error.into()),
         };
         let Some(lost_after) = lost_after else { return Ok(None) };
-        let restored_at = restored_at(client).await.ok_or(GatewayError::NotSent)?;
+        // The machine that has restored it may have had a wrong clock.
+        let restored_at = restored_at(client).await.ok_or(GatewayError::NotSent)?.max(lost_after);
         Ok(Some(LostDays { first: clock::date(at_platform(lost_after)), restored_at }))
     }
 
@@ -42,12 +41,6 @@ impl LostDays {
     /// True if a day of a platform is one of them.
     pub fn contains(&self, day: &str) -> bool {
         *self.first <= *day && *day <= *self.last()
-    }
-
-    /// The ledger's days on which their rows are looked for.
-    pub fn days_of_reentry(&self) -> Vec<String> {
-        clock::days(&self.last(), &clock::date(self.restored_at + REENTRY_TIME))
-            .expect("they are no longer than the longest period")
     }
 }
 

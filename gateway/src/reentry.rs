@@ -30,6 +30,8 @@ pub struct TillRow {
     pub cancels: Option<String>,
     /// True if the till has reversed it.
     pub is_void: bool,
+    /// True if the till has cancelled this settlement by a row without aid, and so has paid the aid out in cash.
+    pub is_paid_out: bool,
     /// The platform's number of the patient.
     pub psn_no: String,
     /// The patient in the ledger. Empty where no payment can follow from the row.
@@ -270,7 +272,9 @@ pub async fn reenter(
             .flat_map(|payment| &payment.legs)
             .map(|leg| fen(&leg.amount) - fen(&leg.refunded))
             .sum();
-        if till != ledger || doubt.is_some() {
+        // A cancelled bill moves no money. But the sums of its days would keep its aid, and a reversal would bring it back unpaid.
+        let is_missing = payment.is_none() && rows.iter().any(|row| row.cancels.is_none() && !row.is_void);
+        if till != ledger || doubt.is_some() || is_missing {
             report.differences.push(Difference {
                 institution: row.institution.clone(),
                 setl_id: bill.1.to_owned(),

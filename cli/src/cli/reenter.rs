@@ -12,6 +12,7 @@ use gateway::{IdentityDocument, OddNumbers, PersonKey};
 use serde_json::json;
 use spreadsheet::text::parse_day;
 use spreadsheet::{TableInput, TableReader, read_file, yuan};
+use std::collections::{HashMap, HashSet};
 use std::path::PathBuf;
 
 const COLUMNS: &[&str] = &[
@@ -79,16 +80,22 @@ pub async fn run(args: ReenterArgs) -> Result<Exit, CliError> {
 fn read_rows(file: impl TableInput, key: &PersonKey) -> Result<Vec<TillRow>, String> {
     let mut reader = TableReader::open_export(file, &[COLUMNS, &[COLUMNS, &[family_aid::COLUMN]].concat()])?;
     let mut rows = Vec::new();
+    let mut cancelled_without_aid = HashSet::new();
     while reader.advance_past_totals("setl_id")? {
         if family_aid::aid_of_ledger(&reader)? != 0 {
             let (day, time) =
                 reader.read("setl_time", &tr!("time such as 2026-10-03 09:15:00"), parse_time)?;
             rows.push(read_row(&reader, key, day, time)?);
+        } else {
+            cancelled_without_aid.extend(cancelled_bill(&reader));
         }
+    }
+    for row in rows.iter_mut().filter(|row| row.cancels.is_none() && !row.is_void) {
+        row.is_paid_out = cancelled_without_aid.contains(&row.setl_id);
     }
     // Within a second, the order is that of the file, but no cancellation comes before its settlement.
     rows.sort_by_cached_key(|row| (row.day.clone(), row.time.clone()));
-    let mut cancellations = std::collections::HashMap::new();
+    let mut cancellations = HashMap::new();
     for index in 0..rows.len() {
         if let Some(bill) = &rows[index].cancels {
             cancellations.entry(bill.clone()).or_insert(index);
@@ -97,6 +104,13 @@ fn read_rows(file: impl TableInput, key: &PersonKey) -> Result<Vec<TillRow>, Str
         }
     }
     Ok(rows)
+}
+
+/// The settlement that a valid row without aid cancels. Nothing is entered from such a row, so it may be incomplete.
+fn cancelled_bill(reader: &TableReader<impl TableInput>) -> Option<String> {
+    let original = reader.id("init_setl_id").ok()?;
+    let is_valid = reader.id("vali_flag").ok()? == "1";
+    (is_valid && original != reader.id("setl_id").ok()?).then_some(original)
 }
 
 /// Reads a day, and the hours, minutes and seconds that follow it.
@@ -151,6 +165,7 @@ fn read_row(
         setl_id,
         cancels,
         is_void,
+        is_paid_out: false,
         person,
         day,
         time,
@@ -215,6 +230,8 @@ fn print(report: &Report, args: &ReenterArgs) {
             tr!("it differs by {amount} yuan, and a run without --dry-run would try to enter it", amount)
         } else if *reason == Some(Reason::PersonUnknown) {
             tr!("the ledger does not know the patient: check the key, and repeat the lost bindings first")
+        } else if let Some(reason) = reason.filter(|_| till == ledger) {
+            tr!("nothing is entered: {}", i18n::reason(reason))
         } else if *is_refunded {
             tr!(
                 "the ledger has refunded {amount} yuan, so the institution cancels this settlement, and settles the bill anew",

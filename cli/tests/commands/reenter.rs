@@ -111,6 +111,9 @@ const CASES: &[Case] = {
             listed: Some("other_number"),
             ..entered("two lost rows with one message", Nothing, &["A 50", "B 60 message=A"], 50, 1)
         },
+        listed("a lost quota of a cancelled bill", Nothing, &["A 301", "X -301 of=A"], "REASON_NOT_COVERED"),
+        listed("a cancellation that was paid out in cash", Nothing, &["A 50", "X 0 of=A"], "rows_differ"),
+        entered("the same, but reversed", Nothing, &["A 50", "X 0 of=A valid=0"], 50, 1),
         listed("a lost quota", Nothing, &["A 301"], "REASON_NOT_COVERED"),
         listed("a lost binding", Nothing, &["A 50 card=other"], "REASON_PERSON_UNKNOWN"),
     ]

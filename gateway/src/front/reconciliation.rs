@@ -47,12 +47,11 @@ impl Front {
                 &text,
             );
         }
-        // This is no incident. The area would take the aid out of each claim that has one.
         if let Some(day) = restored_on {
             let text = format!(
                 "共济账本于 {day} 从备份恢复，本期间的共济支付可能不全。如合计不一致，请核对明细（3202）"
             );
-            answer.append_message("warn_msg", &text);
+            warn_uncertain(exchange, &mut answer, "a restore may have lost aid of the sums' days", &text);
         }
         Ok(answer)
     }

@@ -8,7 +8,6 @@ use crate::ledger::{LedgerClient, Parts, fen};
 use crate::lost_days::LostDays;
 use client::v1::{Payment, ReconcileRow};
 use futures::TryStreamExt;
-use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 use std::pin::pin;
 
@@ -17,6 +16,8 @@ const CLASSES: [(&str, &str); 3] =
     [("insutype", "insutype"), ("clr_type", "clr_type"), ("clr_optins", "setl_optins")];
 /// The longest class. All three together fit into a name of the ledger.
 const MAX_CLASS_CHARS: usize = 20;
+/// The days after a period in which a restored ledger may have its rows, because they were entered again.
+const REENTRY_DAYS: u32 = 30;
 
 /// The classes of a settlement as the ledger keeps them: "310/11/410100". One that the answer lacks is empty.
 pub(super) fn booked_as(info: &Fields) -> String {
@@ -58,18 +59,20 @@ pub(super) async fn sum_aid(
     names: [&str; 2],
 ) -> Result<AidSum, GatewayError> {
     let days = book::period(data, names)?;
-    let around = days.first().zip(days.last()).and_then(|(first, last)| clock::adjacent_days(first, last));
-    let [before, after] = around.ok_or(GatewayError::Unknown)?;
-    let mut searched: BTreeSet<String> = days.iter().chain([&before, &after]).cloned().collect();
-    let lost = ledger.lost_days().await?.filter(|lost| days.iter().any(|day| lost.contains(day)));
-    searched.extend(lost.iter().flat_map(LostDays::days_of_reentry));
-    let period = Period { days, around: before..=after };
-
-    let rows = book::rows_by_payment(ledger, searched.into_iter().collect()).await?;
+    let lost = ledger.lost_days().await?;
+    let before = days.first().and_then(|first| clock::day_before(first)).ok_or(GatewayError::Unknown)?;
+    // Only the last restore is known, and only by the clock of its machine. So this does not depend on its days.
+    let later_days = if lost.is_some() { REENTRY_DAYS } else { 1 };
+    let later =
+        days.last().and_then(|last| clock::days_after(last, later_days)).ok_or(GatewayError::Unknown)?;
+    let around = before.clone()..=later[0].clone();
+    let rows = book::rows_by_payment(ledger, [vec![before], days.clone(), later].concat()).await?;
     if rows.is_empty() {
         ledger.check_access().await?;
     }
+    let lost = lost.filter(|lost| days.iter().any(|day| lost.contains(day)));
     let mut sum = AidSum { restored_on: lost.as_ref().map(LostDays::last), ..AidSum::default() };
+    let period = Period { days, around };
     let mut payments = pin!(book::payments(ledger, rows.keys().cloned().collect()));
     while let Some(payment) = payments.try_next().await? {
         sum.add(&payment, &rows[&payment.payment], data, &period);

@@ -9,7 +9,7 @@ use client::{Client, Reason};
 /// The reason why people must look at a bill.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Doubt {
-    /// Its rows have different amounts, as after a refund in part, or one row is both valid and void.
+    /// Its rows have different amounts, as after a refund in part or in cash, or one row is both valid and void.
     RowsDiffer,
     /// The ledger has a payment of the same message under another number.
     OtherNumber,
@@ -42,7 +42,7 @@ pub(super) async fn about(client: &Client, rows: &[&TillRow]) -> Result<Option<D
     let contradicts = |row: &&TillRow| {
         rows.iter().any(|other| other.setl_id == row.setl_id && other.is_void != row.is_void)
     };
-    if rows.iter().any(|row| row.aid != first.aid || contradicts(row)) {
+    if rows.iter().any(|row| row.aid != first.aid || row.is_paid_out || contradicts(row)) {
         return Ok(Some(Doubt::RowsDiffer));
     }
     let aid = first.aid.fen().cast_signed();

@@ -180,8 +180,7 @@ async fn reenter(country: &mut Country, province: &str, before: &[Row]) {
         uncovered = note_rows(country, uncovered).await;
     }
     unpaid.extend(uncovered.iter().map(|row| row.bill().to_owned()));
-    let due: BTreeSet<String> = unpaid.iter().filter(|bill| stands(bill)).cloned().collect();
-    country.ensure(listed == due, &format!("the list must have the bills {due:?}"));
+    country.ensure(listed == unpaid, &format!("the list must have the bills {unpaid:?}"));
     listed.iter().for_each(|_| country.story.counts.add(LISTED));
     for bill in &unpaid {
         let is_refunded = void.iter().any(|row| row.cancels.is_some() && row.bill() == bill);

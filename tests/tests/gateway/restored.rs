@@ -24,7 +24,7 @@ fn text(path: &Path) -> &str {
 
 impl Hospital {
     fn save_backup(&self) -> PathBuf {
-        let backup = self.cluster.path().join("a.backup");
+        let backup = self.cluster.path().join(format!("{}.backup", self.cluster.nodes.len()));
         gongji(&["backup", "save", "--addr", &self.cluster.address(0), "--out", text(&backup)]);
         backup
     }
@@ -58,6 +58,7 @@ impl Hospital {
             setl_id: row.text("setl_id").into(),
             cancels: cancels.map(|settlement| settlement.text("setl_id").into()),
             is_void: false,
+            is_paid_out: false,
             psn_no: row.text("psn_no").into(),
             person: PersonKey::new("sandbox").person("01", PATIENT).to_string(),
             aid: "9.00".parse().expect("an amount"),
@@ -105,6 +106,11 @@ fn rows_that_are_entered_days_later_count_on_their_own_days() {
         let claim = Row::sums(&rows, json!({"begndate": rows[0].day(), "enddate": rows[2].day()}));
         assert_eq!(hospital.compare("3203", &claim).await, (true, true));
         assert!(hospital.compare("3201", &empty_day(0)).await.0, "the day of their entry has none of them");
+
+        // The ledger knows only its last restore, which has lost nothing of these days.
+        let backup = hospital.save_backup();
+        hospital.restore(&backup).await;
+        assert_eq!(hospital.compare("3203", &claim).await, (true, false));
     });
 }
 
