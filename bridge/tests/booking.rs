@@ -167,6 +167,10 @@ impl Parties for Shared {
         }
         true
     }
+
+    async fn is_beyond_ledger(&self, index: u64) -> bool {
+        index >= self.0.lock().next_index
+    }
 }
 
 /// Whether the book and the ledger lose what they have confirmed.
@@ -281,11 +285,8 @@ async fn a_book_that_never_reports_a_change_is_not_called_again_and_again() {
         assert_eq!(book_latest(&shared).await.obstacle, Some(Obstacle::NoEffect));
     }
     let world = &mut *shared.0.lock();
-    assert!(
-        world.book.journal.len() <= 3 && world.book.account(PERSON).spent <= 100,
-        "{:?}",
-        world.book.journal
-    );
+    let moving = world.book.journal.iter().filter(|booked| booked.call.amount > 0).count();
+    assert!(moving <= 3 && world.book.account(PERSON).spent <= 100, "{:?}", world.book.journal);
 }
 
 #[tokio::test]
@@ -302,6 +303,44 @@ async fn figures_that_somebody_else_has_changed_move_no_money_until_the_version_
     assert!(!world.account().is_uncovered);
     let Figures { balance, frozen, .. } = *world.book.account(PERSON);
     assert_eq!([balance, frozen], [OPENING_BALANCE - 100, 300]);
+}
+
+#[tokio::test]
+async fn a_version_that_is_emptied_twice_with_equal_figures_is_corrected_twice() {
+    let shared = Shared(Mutex::new(World::new(rng(0, 0))));
+    shared.0.lock().post(LedgerAccount::default(), PostingKind::Funded, 400);
+    for round in 0..3 {
+        {
+            let world = &mut *shared.0.lock();
+            *world.book.account(PERSON) =
+                Figures { balance: OPENING_BALANCE, frozen: 100, ..Figures::default() };
+            world.record(world.account(), None);
+        }
+        assert_eq!(book_latest(&shared).await.obstacle, None, "round {round}");
+        assert_eq!(shared.0.lock().book.account(PERSON).frozen, 400, "round {round}");
+    }
+    // The book has known the reference of the later corrections.
+    let amounts: Vec<i64> = shared.0.lock().book.journal.iter().map(|booked| booked.call.amount).collect();
+    assert_eq!(amounts, [300, 0, 300, 0, 300]);
+}
+
+#[tokio::test]
+async fn a_version_that_the_ledger_has_not_reached_is_named_and_not_waited_for() {
+    let shared = with_unbooked_payment().await;
+    let behind = shared.0.lock().job(1, 1, None);
+    assert_eq!(book_latest(&shared).await.done, [Action::Spend]);
+    assert_eq!(book(&shared, &behind).await.obstacle, Some(Obstacle::Delayed), "another bridge is ahead");
+
+    // The ledger is restored, and its indexes begin below those of the lost cluster.
+    {
+        let world = &mut *shared.0.lock();
+        world.history.truncate(2);
+        world.next_index = 3;
+    }
+    let report = book_latest(&shared).await;
+    assert_eq!((report.obstacle, report.done), (Some(Obstacle::AheadOfLedger), Vec::new()));
+    shared.0.lock().book.account(PERSON).version.clear();
+    assert_eq!(book_latest(&shared).await.done, [Action::GiveBack]);
 }
 
 #[tokio::test]

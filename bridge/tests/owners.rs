@@ -27,6 +27,10 @@ impl Parties for Book {
     async fn request(&self, _: LedgerRequest) -> bool {
         true
     }
+
+    async fn is_beyond_ledger(&self, _: u64) -> bool {
+        false
+    }
 }
 
 struct World {

@@ -95,6 +95,10 @@ fn frozen_application<'a>(version: &Version, target: &'a Target) -> Option<&'a A
     target.application.as_ref().filter(|application| version.application.as_ref() == Some(&application.id))
 }
 
+fn correction_reference(parts: &[&str]) -> String {
+    format!("gongji:C:{}", short_hash(parts, 16))
+}
+
 /// A job in progress.
 struct Booking<'a, P> {
     parties: &'a P,
@@ -200,10 +204,15 @@ impl<P: Parties> Booking<'_, P> {
         }
         let Some(latest) = &job.latest else { return Ok(()) };
         self.reach(latest).await?;
-        if self.version()?.position > latest.position {
-            return Err(Obstacle::Delayed);
+        let position = self.version()?.position;
+        if position <= latest.position {
+            Ok(())
+        } else if self.parties.is_beyond_ledger(position.index).await {
+            Err(Obstacle::AheadOfLedger)
+        } else {
+            // Another bridge has read more of the feed.
+            Err(Obstacle::Delayed)
         }
-        Ok(())
     }
 
     /// Calls the book until it shows a target, or has gone past it.
@@ -225,13 +234,25 @@ impl<P: Parties> Booking<'_, P> {
             {
                 call.reference.clone_from(&entry.reference);
             }
-            let result = self.call_towards(target, call).await;
+            let is_opening = call.expected_version.is_empty();
+            let mut result = self.call_towards(target, call).await;
+            if is_opening && result == Err(Obstacle::NoEffect) {
+                result = self.set_version(target).await;
+            }
             if action == Action::Freeze && result == Err(TOO_LITTLE) {
                 self.freeze_what_is_free(&version, target, amount).await?;
             }
             result?;
         }
         Err(Obstacle::Delayed)
+    }
+
+    /// Gives an account a version, and moves no money. If its version was emptied twice with equal figures, the book already
+    /// has the reference of its correction. The next one follows from this version, and is new.
+    async fn set_version(&mut self, target: &Target) -> Result<(), Obstacle> {
+        let mut call = self.prepare(&self.version()?, target, Action::Freeze, 0, None);
+        call.reference = correction_reference(&[&call.version, &self.job.now_ms.to_string()]);
+        self.call(&call).await
     }
 
     /// Fails if the account lacks the person's past. Even a freeze would give it a version, and the charge would follow.
@@ -283,12 +304,11 @@ impl<P: Parties> Booking<'_, P> {
             spent,
             application: application.map(|application| application.id.clone()),
         };
-        let correction = short_hash(&[&version.to_string(), action.word(), &amount.to_string()], 16);
         Call {
             action,
             person: id.clone(),
             amount,
-            reference: format!("gongji:C:{correction}"),
+            reference: correction_reference(&[&version.to_string(), action.word(), &amount.to_string()]),
             is_application: false,
             area: None,
             expected_version: figures.version.clone(),

@@ -3,7 +3,7 @@
 use super::book::{Answer, Book, Call};
 use super::parties::Parties;
 use crate::error::Result;
-use crate::ledger::Ledger;
+use crate::ledger::{Ledger, LedgerStatus};
 use crate::monitor::{BookKind, Monitor};
 use crate::request::{self, LedgerRequest, debit_deadline};
 use crate::settings::{BookSettings, Settings};
@@ -54,5 +54,11 @@ impl Parties for Bridge {
         }
         let result = request::execute(&request, &self.ledger, &self.submitter, debit_deadline(&status)).await;
         result.inspect_err(|message| self.monitor.count_error("outbox", message)).is_ok()
+    }
+
+    async fn is_beyond_ledger(&self, index: u64) -> bool {
+        let is_behind = |status: &LedgerStatus| status.index.cast_unsigned() < index;
+        let may_be_behind = self.monitor.state.lock().ledger_status.as_ref().is_none_or(is_behind);
+        may_be_behind && self.ledger.status().await.is_ok_and(|status| is_behind(&status))
     }
 }

@@ -42,6 +42,7 @@ fn difference(store: &mut Store, reading: &Reading) -> Result<Option<String>> {
     // The person has got another id meanwhile. The next comparison finds the account there.
     let Some(record) = tables.get(person)? else { return Ok(None) };
     let account = record.account;
+    let next_index = tables.state.next_index.expect("the feed is read");
     let mut targets = tables.targets(person, usize::MAX)?;
     targets.push(account.target(Position::default(), 0, None));
 
@@ -51,6 +52,7 @@ fn difference(store: &mut Store, reading: &Reading) -> Result<Option<String>> {
         Ok(Reported { figures, .. }) if figures.balance < figures.frozen => Obstacle::Overdrawn.to_string(),
         Ok(reported) => match reading.owner.version(reported) {
             Err(obstacle) => obstacle.to_string(),
+            Ok(version) if version.position.index >= next_index => Obstacle::AheadOfLedger.to_string(),
             Ok(_) if targets.iter().any(|target| shows(&reported.figures, target)) => return Ok(None),
             Ok(_) if reported.figures.is_new() && account.spent != 0 => Obstacle::NewAccount.to_string(),
             Ok(_) if reported.figures.spent != account.spent => "SPENT_DIFFERS".into(),

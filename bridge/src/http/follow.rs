@@ -7,11 +7,12 @@ use super::parties::Obstacle;
 use super::schedule::{self, Schedule};
 use super::store::{Store, Tables};
 use super::{mirror, survey};
-use crate::error::{Exit, Result};
+use crate::error::{BridgeError, Exit, Result};
 use crate::ledger::{LedgerStatus, ledger_error};
 use crate::monitor::{Progress, poll_ledger};
 use client::v1::event::Kind;
-use client::{Error, FeedPage};
+use client::{Error, FeedPage, Reason};
+use i18n::message;
 use std::time::{Duration, Instant, SystemTime};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
@@ -137,6 +138,7 @@ impl Bridge {
                 },
                 Err(Error::Compacted { .. }) => Ok(Delivery::Gap),
                 Err(_) if feed.lost().is_some() => Ok(Delivery::Gap),
+                Err(Error::Rejected { reason: Some(Reason::IndexInFuture), .. }) => Err(store_is_ahead()),
                 Err(error) => Err(ledger_error(error)),
             };
             let is_last = !matches!(delivery, Ok(Delivery::Page(_)));
@@ -297,6 +299,15 @@ impl Bridge {
         state.booked_until =
             oldest_event_ms.map(|time_ms| SystemTime::UNIX_EPOCH + Duration::from_millis(time_ms));
     }
+}
+
+/// The error for a cluster that has not reached the store's index. It may be one that a restore has replaced.
+fn store_is_ahead() -> BridgeError {
+    BridgeError::new(
+        Exit::WrongState,
+        message!("the store is from a cluster with higher log indexes than these nodes"),
+    )
+    .next(message!("correct ledger.nodes; if they are right, see AHEAD_OF_LEDGER in docs/bridge.md"))
 }
 
 /// True if every account is checked, and everything up to a moment of the ledger is booked or refused.

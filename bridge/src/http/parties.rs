@@ -16,6 +16,9 @@ pub trait Parties: Sync {
 
     /// Sends a request to the ledger. Returns true if the ledger has decided it.
     fn request(&self, request: LedgerRequest) -> impl Future<Output = bool> + Send;
+
+    /// True if the ledger says that it has not reached a log index.
+    fn is_beyond_ledger(&self, index: u64) -> impl Future<Output = bool> + Send;
 }
 
 /// The reason why an account is not booked.
@@ -30,6 +33,8 @@ pub enum Obstacle {
     ChangedByOthers,
     /// The version was written for another person or another ledger.
     ForeignVersion,
+    /// The version names a log index that the ledger has not reached. It is from another cluster of this ledger.
+    AheadOfLedger,
     /// The person's ids lead to different accounts that are both in use.
     TwoAccounts,
     /// An id that the person has lost leads to an account that still has the person's money.
@@ -52,6 +57,7 @@ impl fmt::Display for Obstacle {
             Obstacle::NoEffect => "NO_EFFECT",
             Obstacle::ChangedByOthers => "CHANGED_BY_OTHERS",
             Obstacle::ForeignVersion => "FOREIGN_VERSION",
+            Obstacle::AheadOfLedger => "AHEAD_OF_LEDGER",
             Obstacle::TwoAccounts => "TWO_ACCOUNTS",
             Obstacle::FreedId => "FREED_ID",
             Obstacle::SharedAccount => "SHARED_ACCOUNT",
