@@ -160,25 +160,33 @@ impl PersonGenerator {
 
 fn make(dir: &Path, persons: u64) -> Result<()> {
     let member = Member { peer: "10.0.0.1:7700".into(), api: "10.0.0.1:7701".into(), ..Member::default() };
-    node::offline::backup::create(&Founder { data_dir: dir.into(), node: NODE, member }, |state| {
-        begin(state)?;
-        let mut generator = state.modify_unlogged(|ledger| {
-            let relation = ledger.relations.iter().next().expect("a relation").1.clone();
-            let mut person = ledger.persons[relation.beneficiary].clone();
-            person.donors.clear();
-            PersonGenerator { rng: SmallRng::seed_from_u64(1), person, relation, numbers: VecDeque::new() }
-        });
-        for first in (2..persons).step_by(PERSONS_PER_ENTRY as usize) {
-            state.modify_unlogged(|ledger| {
-                (first..persons.min(first + PERSONS_PER_ENTRY)).for_each(|nth| generator.add(ledger, nth))
+    node::offline::backup::create(
+        &Founder { data_dir: dir.into(), node: NODE, member, ..Founder::default() },
+        |state| {
+            begin(state)?;
+            let mut generator = state.modify_unlogged(|ledger| {
+                let relation = ledger.relations.iter().next().expect("a relation").1.clone();
+                let mut person = ledger.persons[relation.beneficiary].clone();
+                person.donors.clear();
+                PersonGenerator {
+                    rng: SmallRng::seed_from_u64(1),
+                    person,
+                    relation,
+                    numbers: VecDeque::new(),
+                }
             });
-            apply(state, [])?;
-            if (first / PERSONS_PER_ENTRY) % 10 == 9 {
-                state.checkpoint()?;
+            for first in (2..persons).step_by(PERSONS_PER_ENTRY as usize) {
+                state.modify_unlogged(|ledger| {
+                    (first..persons.min(first + PERSONS_PER_ENTRY)).for_each(|nth| generator.add(ledger, nth))
+                });
+                apply(state, [])?;
+                if (first / PERSONS_PER_ENTRY) % 10 == 9 {
+                    state.checkpoint()?;
+                }
             }
-        }
-        state.applied().log.context("no entry was applied")
-    })?;
+            state.applied().log.context("no entry was applied")
+        },
+    )?;
     // The next start builds the indexes, as after an upgrade.
     Ok(std::fs::remove_dir_all(dir.join("sm/gen-1/keys"))?)
 }

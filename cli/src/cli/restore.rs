@@ -7,6 +7,7 @@ use super::export::line::format_stamp;
 use crate::cli_error::{CliError, Exit, from_fault};
 use crate::show;
 use files::other_owner;
+use node::host::clock;
 use node::offline::backup::{Founder, NewCluster, RecoveryReport, restore};
 use node::raft::Member;
 use proto::v1;
@@ -50,16 +51,20 @@ pub struct FirstNode {
     /// address for clients)
     #[arg(long, value_name = "NODE=PEER_ADDR,API_ADDR", value_parser = member)]
     node: v1::Member,
+    /// Go on although the old log is ahead of this machine's clock, because an earlier restore has run on a wrong one
+    #[arg(long)]
+    clock_is_right: bool,
 }
 
 pub fn run(args: &RestoreArgs) -> Result<Exit, CliError> {
     check_owner(&args.first.data_dir)?;
     let source = args.choice.source()?;
     args.choice.warn_of_unused_log(&source);
+    let founder = Founder { used_index: args.choice.highest_index(), ..args.first.founder() };
     let bar = show::progress_bar("{spinner} {elapsed}  {msg}");
     bar.set_message(tr!("restoring {}", source.path.display()));
     bar.enable_steady_tick(SPINNER_INTERVAL);
-    let new_cluster = restore(&source, &args.first.founder());
+    let new_cluster = restore(&source, &founder);
     bar.finish_and_clear();
     let new_cluster = new_cluster.map_err(from_fault)?;
     show::line(tr!(
@@ -121,7 +126,10 @@ fn describe_remains(remains: &RecoveryReport, args: &Recover) -> String {
         lines.push(tr!("callers without an answer get it when they send the same request id again"));
     }
     for node in truncated {
-        lines.push(tr!("the log of node {node} ends in damage: it may have had later entries", node));
+        lines.push(tr!(
+            "the log of node {node} ends in damage, or is missing: it may have had later entries",
+            node
+        ));
     }
     for gap in history_gaps {
         lines.push(tr!("MISSING FROM THE HISTORY: no journal has entries {first} to {last}. The balances include them, but feeds, receipts and exports do not", gap.first, gap.last));
@@ -139,7 +147,13 @@ impl FirstNode {
     pub fn founder(&self) -> Founder {
         let v1::Member { node, peer_address, api_address } = self.node.clone();
         let member = Member { peer: peer_address, api: api_address, ..Member::default() };
-        Founder { data_dir: self.data_dir.clone(), node, member }
+        Founder {
+            data_dir: self.data_dir.clone(),
+            node,
+            member,
+            used_index: 0,
+            is_clock_right: self.clock_is_right,
+        }
     }
 
     /// Describes the new cluster, and the next steps.
@@ -150,6 +164,10 @@ impl FirstNode {
             "  digest {}…; new ids begin at {begins}",
             digest.get(..8).unwrap_or_default(),
             begins
+        ));
+        show::line(tr!(
+            "  they follow from this machine's clock, which shows {}",
+            format_stamp(clock::now())
         ));
         show::line(tr!("new cluster {cluster} with one voter, {}", cluster, self.node.node));
         show::line(tr!(

@@ -1,5 +1,6 @@
 //! Exports, receipts, watches and feeds across a restore.
 
+use crate::backup::files;
 use crate::family::{DAUGHTER, FATHER, HOSPITAL, bind, populate, yuan};
 use crate::program::{
     CommandOutput, HANG_TIMEOUT, gongji, start_single_node, text, wait_until, with_addresses,
@@ -12,7 +13,7 @@ use std::time::Duration;
 use tokio::time::timeout;
 
 /// Runs a command that creates a cluster with this node.
-async fn create(node: &Settings, command: &[&str]) -> CommandOutput {
+pub async fn create(node: &Settings, command: &[&str]) -> CommandOutput {
     let first = format!("{}={},{}", node.node, node.listen_peer, node.listen_api);
     gongji([command, &["--data-dir", text(&node.data_dir), "--node", &first]].concat()).await
 }
@@ -126,6 +127,69 @@ async fn nobody_waits_for_a_receipt_from_before_a_restore() {
     let output = new.gongji(["receipt", &format!("{archived}-0"), "--out", text(&file)]).await;
     assert!(output.code != 0 && output.err.contains("older than the ledger's restore"), "{output:?}");
     new.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_folder_without_the_log_of_the_backup_is_not_taken_for_an_empty_log() {
+    let (dir, old) = start_single_node().await;
+    let dir = dir.path();
+    let [folder, older, empty, foreign] = ["backups", "older", "empty", "foreign"].map(|name| dir.join(name));
+    [&folder, &older, &empty, &foreign].iter().for_each(|path| std::fs::create_dir(path).expect("a folder"));
+    old.gongji(["backup", "save", "--out", text(&folder)]).await.done("saved ");
+    let backup = files(&folder, "backup").remove(0);
+    std::fs::copy(&backup, older.join("a.backup")).expect("copied");
+    let archived = register(&old, "320100").await;
+    old.gongji(["backup", "log", "--out", text(&folder)]).await.done("log entries ");
+    old.node.shutdown().await;
+    let (_stranger_dir, stranger) = start_single_node().await;
+    stranger.gongji(["backup", "save", "--out", text(&foreign)]).await.done("saved ");
+    stranger.node.shutdown().await;
+
+    let restore = async |name: &str, log: &Path| {
+        let node = with_addresses(NODE + 1, &dir.join(name));
+        create(&node, &["restore", "--from", text(&backup), "--log", text(log)]).await
+    };
+    for log in [&dir.join("missing"), &empty, &foreign] {
+        restore("refused", log).await.failed(4, "there is no log of cluster");
+        gongji(["backup", "verify", "--from", text(&backup), "--log", text(log)])
+            .await
+            .failed(4, "no log of");
+    }
+    let output = restore("short", &older).await.done("new cluster ");
+    assert!(output.err.contains("later log entries lie beside this backup"), "{output:?}");
+    assert_eq!(restore("whole", &folder).await.done(&format!("up to log index {archived}\n")).err, "");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn after_a_restore_on_a_clock_that_was_ahead_the_indexes_still_grow() {
+    let (dir, old) = start_single_node().await;
+    let dir = dir.path();
+    let first = save(&old, dir).await;
+    let ahead = (old.clock.now().0 + 8 * 3_600_000) * 10;
+    old.node.shutdown().await;
+    // A backup of the cluster that such a restore has made.
+    std::fs::write(dir.join(format!("01a28580-a207-7707-abdb-2f30b0179b92-{ahead}.backup")), "")
+        .expect("written");
+
+    let refused = with_addresses(NODE + 9, &dir.join("refused"));
+    create(&refused, &["restore", "--from", text(&first)]).await.failed(2, "add --clock-is-right");
+    let second = start(dir, NODE + 1, &["restore", "--from", text(&first), "--clock-is-right"]).await;
+    let paid = register(&second, "320100").await;
+    assert!(paid > ahead);
+    let folder = dir.join("later");
+    std::fs::create_dir(&folder).expect("a folder");
+    second.gongji(["backup", "save", "--out", text(&folder)]).await.done("saved ");
+    second.node.shutdown().await;
+
+    let survivor = dir.join((NODE + 1).to_string());
+    let ways: [&[&str]; 2] =
+        [&["restore", "--from", text(&folder)], &["recover", "--accept-loss", "--from", text(&survivor)]];
+    for (node, way) in (NODE + 2..).zip(ways) {
+        create(&refused, way).await.failed(2, "add --clock-is-right");
+        let third = start(dir, node, &[way, &["--clock-is-right"]].concat()).await;
+        assert!(register(&third, "320200").await > paid + 1_000_000);
+        third.node.shutdown().await;
+    }
 }
 
 /// Checks that a node refuses a watch and a feed from an index, because the ledger was restored to

@@ -33,7 +33,7 @@
 //! * Its log begins at a much higher index. Log indexes are part of the ids of payments and relations.
 //!   The lost cluster may have used more of them than we know, and so may another cluster that was
 //!   restored from the same backup. The index is ten times the time in milliseconds, which no cluster
-//!   reaches by writing entries.
+//!   reaches by writing entries. After a restore on a clock that was ahead, whole days are added to that time.
 //!
 //! The cluster's id is stored last. Before that, no node starts in the directory.
 //!
@@ -74,10 +74,11 @@ pub const ARCHIVE_EXTENSION: &str = ".log";
 /// An upper bound for the log entries that a cluster writes per millisecond. Each entry takes a sync, so no
 /// cluster writes more.
 const MAX_ENTRIES_PER_MS: u64 = 10;
+const DAY_MS: u64 = 86_400_000;
 const PROGRAM_VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// The first voter of a new cluster.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Founder {
     /// Its data directory, which must be empty or missing.
     pub data_dir: PathBuf,
@@ -85,6 +86,10 @@ pub struct Founder {
     pub node: NodeId,
     /// Its addresses. The instance is that of the new directory.
     pub member: Member,
+    /// The highest log index that any cluster is known to have used, or 0. The new log begins above it.
+    pub used_index: u64,
+    /// True if the operator has checked this machine's clock, although the old log is ahead of it.
+    pub is_clock_right: bool,
 }
 
 /// A new cluster.
@@ -343,6 +348,8 @@ fn explain_mismatch(fault: Fault, head: &ArchiveHead, reached: u64) -> Fault {
 /// Creates a new cluster from a backup and its archives. Fails if a file is damaged or cannot be read or
 /// written, or the data directory is in use.
 pub fn restore(plan: &RestorePlan, founder: &Founder) -> Result<NewCluster, Fault> {
+    // A rebuild takes long, so a wrong clock is refused before it.
+    founding_time(founder, plan.until, clock::now())?;
     let data_dir = DataDir::reserve(&founder.data_dir, founder.node)?;
     let last = LogId { term: plan.backup.term, node: plan.backup.node, index: plan.until };
     let founded = rebuild(plan, &data_dir.path).and_then(|state| {
@@ -383,12 +390,11 @@ fn bootstrap(
     last: LogId,
     panicked: Option<String>,
 ) -> Result<NewCluster, Fault> {
-    let now = clock::now();
+    let time = founding_time(founder, last.index, clock::now())?;
     let node = founder.node;
-    let cluster = restores::restored_cluster_id(now, last.index);
+    let cluster = restores::restored_cluster_id(time, last.index);
     let ledger_time = state.applied().time;
-    let index = new_first_index(last.index, now)?;
-    let log = LogId { term: last.term + 1, node, index };
+    let log = LogId { term: last.term + 1, node, index: time.0 * MAX_ENTRIES_PER_MS };
 
     let member = Member { instance: data_dir.instance, ..founder.member.clone() };
     let restrictions = state.reader()?.restrictions.get(()).cloned().unwrap_or_default();
@@ -413,7 +419,7 @@ fn bootstrap(
 }
 
 /// The first index in the log of a cluster that has reached an index. It is 0, except for a restored
-/// cluster. That one begins at the time in its id, as in [`new_first_index`].
+/// cluster. That one begins at the time in its id, as in [`founding_time`].
 pub(crate) fn first_index(cluster: [u8; 16], reached: u64) -> u64 {
     let begins = founded_at(cluster).0 * MAX_ENTRIES_PER_MS;
     if reached < begins { 0 } else { begins }
@@ -426,16 +432,22 @@ pub(crate) fn founded_at(cluster: [u8; 16]) -> Stamp {
     Stamp(seconds * 1_000 + u64::from(nanos) / 1_000_000)
 }
 
-/// Returns an index that no cluster can have reached yet: neither the old one, nor another one that
-/// was restored from it.
-fn new_first_index(index: u64, now: Stamp) -> Result<u64, Fault> {
-    let begins = now.0 * MAX_ENTRIES_PER_MS;
-    if begins <= index {
-        let what =
-            format!("this machine's clock is wrong: log index {index} cannot have been reached by then");
-        return Err(Fault::config(what, "date; set the clock, and repeat the command"));
+/// Returns the time for the id of a new cluster. It stands for an index that no cluster can have reached yet: neither the
+/// old one, nor another one that was restored from it.
+fn founding_time(founder: &Founder, restored_index: u64, now: Stamp) -> Result<Stamp, Fault> {
+    let index = restored_index.max(founder.used_index);
+    let Some(lead_ms) = (index / MAX_ENTRIES_PER_MS).checked_sub(now.0) else { return Ok(now) };
+    if !founder.is_clock_right {
+        let what = format!(
+            "this machine's clock is wrong, or that of an earlier restore was ahead: log index {index} cannot have been reached by now"
+        );
+        return Err(Fault::config(
+            what,
+            "date; set the clock if it is wrong, and otherwise add --clock-is-right",
+        ));
     }
-    Ok(begins)
+    // At least one whole day is left for the lost entries. The time of day keeps two restores of one backup apart.
+    Ok(Stamp(now.0 + (lead_ms / DAY_MS + 2) * DAY_MS))
 }
 
 #[cfg(test)]

@@ -49,7 +49,12 @@ async fn a_restored_cluster_refuses_what_the_old_one_refused() {
     let restore = |node, data_dir| {
         let member = Member { peer: "127.0.0.1:1".into(), api: "127.0.0.1:2".into(), ..Member::default() };
         tokio::task::block_in_place(|| {
-            recover(&[nation.path("data")], &Founder { data_dir, node, member }, None, false)
+            recover(
+                &[nation.path("data")],
+                &Founder { data_dir, node, member, ..Founder::default() },
+                None,
+                false,
+            )
         })
     };
     let refused = restore(LEARNER, nation.path("elsewhere")).expect_err("its id is used up");

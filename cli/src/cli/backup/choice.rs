@@ -34,18 +34,20 @@ enum Until {
     Time(Stamp),
 }
 
-/// Reads an index, or a time. One without a zone is Beijing time.
+/// Reads an index, or a time.
 fn until(text: &str) -> Result<Until, String> {
-    let time = || {
-        let (day, time) = text.trim().split_once(['T', ' '])?;
-        let seconds = if time.len() == "09:30".len() { ":00" } else { "" };
-        let zone = if time.contains(['Z', '+', '-']) { "" } else { "+08:00" };
-        node::wire::stamp_from_proto("until", &format!("{day}T{time}{seconds}{zone}").parse().ok()?).ok()
-    };
     let index = text.parse().ok().map(Until::Index);
     index
-        .or_else(|| time().map(Until::Time))
+        .or_else(|| parse_time(text).map(Until::Time))
         .ok_or_else(|| tr!("write a log index, or a time such as 2027-01-01T09:30:00"))
+}
+
+/// Reads a time. One without a zone is Beijing time.
+pub fn parse_time(text: &str) -> Option<Stamp> {
+    let (day, time) = text.trim().split_once(['T', ' '])?;
+    let seconds = if time.len() == "09:30".len() { ":00" } else { "" };
+    let zone = if time.contains(['Z', '+', '-']) { "" } else { "+08:00" };
+    node::wire::stamp_from_proto("until", &format!("{day}T{time}{seconds}{zone}").parse().ok()?).ok()
 }
 
 impl Choice {
@@ -71,12 +73,37 @@ impl Choice {
             )
             .next(tr!("--from with the folder or the file of a backup")));
         };
+        self.check_log_folder(&longest.backup.cluster)?;
         let index = match self.until {
             None => return self.check_complete(&folder, &longest).map(|()| longest),
             Some(Until::Index(index)) => index,
             Some(Until::Time(time)) => self.index_at(&folder, time)?,
         };
         folder.plan_restore(Some(index)).ok_or_else(|| self.out_of_range(index))
+    }
+
+    /// Fails if `--log` names a folder that has nothing of a cluster. It would pass for one without later entries.
+    fn check_log_folder(&self, cluster: &str) -> Result<(), CliError> {
+        let Some(log) = &self.log else { return Ok(()) };
+        let folder = BackupFolder::list(log).map_err(from_fault)?;
+        let has_backup = folder.backups.iter().any(|(_, head)| head.cluster == cluster);
+        if has_backup || folder.archives.iter().any(|(_, head)| head.cluster == cluster) {
+            return Ok(());
+        }
+        let message = tr!("there is no log of cluster {cluster} in {place}", cluster, log.display());
+        Err(CliError::new(Exit::NotFound, message)
+            .next(tr!("--log with the folder of its archives; or leave --log out, and give up everything after the backup")))
+    }
+
+    /// The highest log index of any cluster in the files beside the chosen ones.
+    pub fn highest_index(&self) -> u64 {
+        let beside = (!self.from.is_dir()).then(|| files::folder_of(&self.from));
+        let folders = self.folders().map(PathBuf::as_path).chain(beside);
+        folders
+            .flat_map(|folder| known_files(folder).unwrap_or_default())
+            .map(|file| file.index)
+            .max()
+            .unwrap_or(0)
     }
 
     /// The last log index up to a time. Only a later entry proves that none is missing.
@@ -147,13 +174,14 @@ impl Choice {
             .next(tr!("use another copy of the folder; or choose an earlier cluster: --cluster ID")))
     }
 
-    /// Tells of the archives that lie beside a single backup, and are not used.
+    /// Tells of the archives that lie beside a single backup, and are not used. Those in `--log` may be an older copy.
     pub fn warn_of_unused_log(&self, plan: &RestorePlan) {
         let beside = files::folder_of(&self.from);
         let is_later = |file: &NamedFile| {
             file.cluster == plan.backup.cluster && file.is_archive() && file.index > plan.until
         };
-        if self.folders().next().is_none()
+        if !self.from.is_dir()
+            && self.until.is_none()
             && known_files(beside).is_ok_and(|files| files.iter().any(is_later))
         {
             show::warning(tr!(

@@ -35,7 +35,7 @@ pub struct RecoveryReport {
     pub time: Option<Stamp>,
     /// The last entry that is known to be committed.
     pub committed: u64,
-    /// The nodes whose logs end in damage. They may have had later entries.
+    /// The nodes whose logs end in damage, or are missing. They may have had later entries.
     pub truncated: Vec<NodeId>,
     /// The entries that no journal has. The state has their effects, but feeds, receipts and exports lack them.
     pub history_gaps: Vec<Gap>,
@@ -44,6 +44,13 @@ pub struct RecoveryReport {
 struct Survivor {
     dir: DataDir,
     log: Salvage,
+}
+
+impl Survivor {
+    /// True if the log ends in damage, or has nothing at all.
+    fn may_lack_entries(&self) -> bool {
+        self.log.last().is_none() || self.log.is_damaged() && self.log.required_index().is_none()
+    }
 }
 
 /// Creates a new cluster from the data directories of stopped nodes, or only inspects them. Fails if
@@ -58,6 +65,13 @@ pub fn recover(
 ) -> Result<(RecoveryReport, Option<NewCluster>), Fault> {
     let mut survivors: Vec<Survivor> = Vec::new();
     for path in old {
+        let real_path = path.canonicalize().ok();
+        if survivors.iter().any(|survivor| survivor.dir.path.canonicalize().ok() == real_path) {
+            return Err(Fault::config(
+                format!("{} is given twice", path.display()),
+                "give each directory once",
+            ));
+        }
         let dir = DataDir::open(path)?;
         if let Some(first) = survivors.first().filter(|first| first.dir.cluster() != dir.cluster()) {
             let what = format!("it belongs to another cluster than {}", first.dir.path.display());
@@ -118,9 +132,7 @@ fn recover_into(
     let newest_batch = entries.rev().map_while(|(_, entry)| entry).find_map(|entry| entry.batch().ok()?);
     last.index = last.index.max(covered);
     let committed = logs.iter().map(|log| log.committed()).chain([snapshot_index, covered]).max();
-    let truncated = survivors
-        .iter()
-        .filter(|survivor| survivor.log.is_damaged() && survivor.log.required_index().is_none());
+    let truncated = survivors.iter().filter(|survivor| survivor.may_lack_entries());
     let report = RecoveryReport {
         node: newest.dir.node,
         cluster: newest.dir.cluster().map(wire::cluster_to_proto).unwrap_or_default(),

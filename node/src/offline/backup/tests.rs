@@ -151,7 +151,7 @@ fn entries_that_only_the_journal_of_a_survivor_has_come_back_and_so_does_its_his
     let digests = write_backups_from(old.path(), folder.path());
     let log = LogId { term: 1, node: NODE, index: 10 };
     LogStore::create_after(&old.path().join("log"), NODE, log, LogSettings::default()).expect("a log");
-    let founder = Founder { data_dir: new.path().into(), node: NODE, member: Member::default() };
+    let founder = Founder { data_dir: new.path().into(), node: NODE, ..Founder::default() };
     let (remains, founded) = recover(&[old.path().into()], &founder, None, false).expect("recovered");
     let founded = founded.expect("a new cluster");
     assert_eq!((remains.last.index, founded.index, &founded.digest), (LAST, LAST, &digests[&LAST]));
@@ -162,13 +162,31 @@ fn entries_that_only_the_journal_of_a_survivor_has_come_back_and_so_does_its_his
 }
 
 #[test]
+fn a_survivor_without_its_log_is_named() {
+    let [folder, old] = [(); 2].map(|()| tempfile::tempdir().expect("a folder"));
+    DataDir::reserve(old.path(), NODE).expect("an empty folder").set_cluster([7; 16]).expect("written");
+    write_backups_from(old.path(), folder.path());
+    let log = old.path().join("log");
+    LogStore::create_after(&log, NODE, LogId { term: 1, node: NODE, index: 10 }, LogSettings::default())
+        .expect("a log");
+    let truncated =
+        || recover(&[old.path().into()], &Founder::default(), None, true).expect("read").0.truncated;
+    assert_eq!(truncated(), [0; 0]);
+    fs::remove_dir_all(&log).expect("removed");
+    assert_eq!(truncated(), [NODE]);
+
+    let twice = recover(&[old.path().into(), old.path().join(".")], &Founder::default(), None, true);
+    assert!(twice.is_err_and(|fault| fault.to_string().contains("is given twice")));
+}
+
+#[test]
 fn a_restored_directory_is_another_clusters_and_begins_behind_all_old_ids() {
     let folder = tempfile::tempdir().expect("a folder");
     let place = tempfile::tempdir().expect("a folder");
     backups(folder.path());
     let source = BackupFolder::read(folder.path()).expect("read").plan_restore(Some(7)).expect("a way");
     let member = Member { peer: "a:1".into(), api: "a:2".into(), ..Member::default() };
-    let founder = Founder { data_dir: place.path().join("node"), node: NODE, member };
+    let founder = Founder { data_dir: place.path().join("node"), node: NODE, member, ..Founder::default() };
     let founded = restore(&source, &founder).expect("restored");
     assert_ne!(founded.cluster, CLUSTER);
     assert_eq!(founded.index, 7);
@@ -181,12 +199,24 @@ fn a_restored_directory_is_another_clusters_and_begins_behind_all_old_ids() {
 
 #[test]
 fn a_new_log_begins_where_no_cluster_with_the_same_past_can_have_been() {
-    let begins = |index, ms| new_first_index(index, Stamp(ms)).ok();
+    let first_index = |founder: &Founder, index, ms| {
+        founding_time(founder, index, Stamp(ms)).ok().map(|time| time.0 * MAX_ENTRIES_PER_MS)
+    };
+    let begins = |index, ms| first_index(&Founder::default(), index, ms);
     assert_eq!(begins(1_311, 1_000_000), Some(10_000_000));
     // Another cluster is created from the same backup a second later.
     assert_eq!(begins(1_311, 1_001_000), Some(10_010_000));
     // The clock is behind.
     assert_eq!(begins(10_000_007, 1_000_000), None);
+
+    // An earlier restore has run on a clock that was ahead.
+    let checked = Founder { is_clock_right: true, ..Founder::default() };
+    assert_eq!(first_index(&checked, 1_311, 1_000_000), Some(10_000_000));
+    for lead_ms in [0, DAY_MS / 3, DAY_MS - 1, 400 * DAY_MS] {
+        let index = (1_000_000 + lead_ms) * MAX_ENTRIES_PER_MS;
+        let [first, second] = [1_000_000, 1_001_000].map(|ms| first_index(&checked, index, ms));
+        assert!(first > Some(index + DAY_MS * MAX_ENTRIES_PER_MS) && first != second, "{lead_ms}");
+    }
 }
 
 #[test]
@@ -212,7 +242,7 @@ fn a_flipped_bit_is_reported_and_a_failed_restore_leaves_the_directory_free() {
         fs::write(path, &intact).expect("written");
     }
     let source = BackupFolder::read(folder.path()).expect("read").plan_restore(Some(7)).expect("a way");
-    let founder = Founder { data_dir: place.path().into(), node: NODE, member: Member::default() };
+    let founder = Founder { data_dir: place.path().into(), node: NODE, ..Founder::default() };
     let intact = fs::read(&archive).expect("a file");
     fs::write(&archive, &intact[..intact.len() - 9]).expect("written");
     assert!(restore(&source, &founder).is_err());
