@@ -474,6 +474,7 @@ impl pb::peer_server::Peer for PeerService {
     ) -> Reply<pb::RevocationListsResponse> {
         let (identity, request) = authenticate(request)?;
         let sender = self.check_header(&identity, request.header.as_ref())?;
+        self.shared.receive_revocation_lists(request.lists).await?;
         let lists = self
             .shared
             .pool

@@ -304,6 +304,11 @@ impl Submitter {
     async fn admit(&self, submission: &mut Submission) -> Result<(Permit, Option<MessageSeal>), Reason> {
         let Submitter { shared, origin, identity, .. } = self;
 
+        // A message must not wait for the join, because the cluster may have revoked its certificate.
+        if shared.is_joining() {
+            return Err(Reason::NoLeader);
+        }
+
         // Admission control: the rate limit of institutions, then the client's budget of undecided
         // transactions.
         let count = submission.requests.len();

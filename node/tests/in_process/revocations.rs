@@ -1,14 +1,18 @@
 //! Nothing lifts a revocation: no older list, no unreadable one, no new leader and no restore.
 
 use crate::nation::{NODE, Nation, name, try_handshake};
+use crate::single_node::member;
 use crate::support::{status_of, stop, wait_for};
-use client::Keyring;
+use client::{Caller, Client, Keyring};
 use node::offline::backup::{Founder, recover};
 use node::raft::Member;
 use node::trust::issue::{Authority, DAY, from_now};
 use node::{Node, Settings};
+use proto::v1 as pb;
+use proto::v1::cluster_client::ClusterClient;
 use std::fs;
 use std::path::Path;
+use std::time::Duration;
 
 const OTHER: u64 = 41_000_001;
 
@@ -78,6 +82,37 @@ async fn an_unreadable_file_blocks_no_revocation_and_an_unreadable_list_no_start
     stop(vec![node]).await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_new_node_refuses_a_revoked_certificate_before_it_is_a_member() {
+    let nation = Nation::new();
+    let leader = nation.formed().await;
+    let stolen = nation.certificate("stolen", &["national"]);
+    revoke(&nation, "ca", "national", "node");
+    wait_until_revoked(&stolen, std::slice::from_ref(&leader)).await;
+    let listed =
+        async || leader.state().reader().ok()?.restrictions.get(())?.revocation_lists.first().copied();
+    wait_for("the leader passes the list on", listed).await;
+
+    // The connection is open before the node has any list, and no message waits in it.
+    let new = Node::start(nation.settings_of(OTHER, "other")).await.expect("it starts");
+    let keyring = Keyring::open(&stolen).expect("a keyring");
+    let client = Client::connect_lazy_with(&keyring, [new.api_address().to_string()]).expect("an address");
+    let mut connection = ClusterClient::new(client.channel());
+    connection.server_info(pb::ServerInfoRequest {}).await.expect("the node does not know better yet");
+
+    let request = pb::AddLearnerRequest { member: Some(member(&new)), wait: false };
+    let mut operator = ClusterClient::new(nation.client(&leader, &["operator"]).channel());
+    let call = client.acting_as(Caller::National).within(Duration::from_secs(1)).register_area("320100");
+    let join = async {
+        operator.add_learner(request).await.expect("it joins");
+        connection.server_info(pb::ServerInfoRequest {}).await
+    };
+    let (info, sent) = tokio::join!(join, call.send());
+    assert!(info.is_err() && is_revoked(&stolen, &new).await, "{info:?}");
+    assert!(leader.state().reader().expect("a ledger").areas.is_empty(), "{sent:?}");
+    stop(vec![new, leader]).await;
+}
+
 /// An authority in the folder `issuing`, whose certificate the nation has signed.
 fn intermediate(nation: &Nation) -> Authority {
     Authority::create(&nation.path("issuing"), "gongji", from_now(DAY)).expect("an authority");
@@ -121,7 +156,8 @@ async fn the_list_of_an_intermediate_authority_reaches_the_leader_and_outlasts_a
 fn recovered(nation: &Nation, data: &str) -> Settings {
     let settings = Settings { expected: Default::default(), ..nation.settings_of(NODE + 1, "successor") };
     let member = Member { peer: "127.0.0.1:1".into(), api: "127.0.0.1:2".into(), ..Member::default() };
-    let founder = Founder { data_dir: settings.data_dir.clone(), node: NODE + 1, member };
+    let founder =
+        Founder { data_dir: settings.data_dir.clone(), node: NODE + 1, member, ..Founder::default() };
     tokio::task::block_in_place(|| recover(&[nation.path(data)], &founder, None, false)).expect("restored");
     settings
 }

@@ -21241,6 +21241,9 @@ pub struct RevocationListsRequest {
     /// The sender and the receiver.
     #[prost(message, optional, tag = "1")]
     pub header: ::core::option::Option<PeerHeader>,
+    /// The sender's concatenated lists in DER, for a node that is about to join. Any other node ignores them.
+    #[prost(bytes = "bytes", tag = "2")]
+    pub lists: ::prost::bytes::Bytes,
 }
 impl ::prost::Name for RevocationListsRequest {
     const NAME: &'static str = "RevocationListsRequest";

@@ -22,6 +22,8 @@ pub struct Checked<S> {
     usage: KeyUsage,
     expires_at: SystemTime,
     last_check: Instant,
+    /// The keyring's count of pinned lists at the last check.
+    pin_count: u64,
 }
 
 impl<S> fmt::Debug for Checked<S> {
@@ -44,6 +46,7 @@ impl<S> Checked<S> {
         chain: Option<&[CertificateDer<'_>]>,
         usage: KeyUsage,
     ) -> Result<(Checked<S>, Holder), CertificateRefused> {
+        let pin_count = keyring.pin_count();
         let keys = keyring.keys();
         let chain: Vec<_> = chain.unwrap_or_default().iter().map(|der| der.clone().into_owned()).collect();
         let holder = keys.authorities().check(ledger, &chain, UnixTime::now(), usage)?;
@@ -51,7 +54,10 @@ impl<S> Checked<S> {
         let ledger = ledger.to_owned();
         let expires_at = holder.until;
         let last_check = Instant::now();
-        Ok((Checked { stream, keyring, keys, ledger, chain, usage, expires_at, last_check }, holder))
+        Ok((
+            Checked { stream, keyring, keys, ledger, chain, usage, expires_at, last_check, pin_count },
+            holder,
+        ))
     }
 
     /// The certificate at the other end, and those that were sent with it.
@@ -59,12 +65,12 @@ impl<S> Checked<S> {
         &self.chain
     }
 
-    /// Checks the certificate again, at most once a second.
+    /// Checks the certificate again, once a second and as soon as lists are pinned.
     fn check(&mut self) -> io::Result<()> {
-        if self.last_check.elapsed() < RELOAD_INTERVAL {
+        let pin_count = self.keyring.pin_count();
+        if pin_count == self.pin_count && self.last_check.elapsed() < RELOAD_INTERVAL {
             return Ok(());
         }
-        self.last_check = Instant::now();
         let keys = self.keyring.keys();
         if !Arc::ptr_eq(&keys, &self.keys) {
             let checked = keys.authorities().check(&self.ledger, &self.chain, UnixTime::now(), self.usage);
@@ -72,10 +78,11 @@ impl<S> Checked<S> {
             self.keys = keys;
         }
         if SystemTime::now() > self.expires_at {
-            Err(io::Error::other("the certificate has expired"))
-        } else {
-            Ok(())
+            return Err(io::Error::other("the certificate has expired"));
         }
+        self.last_check = Instant::now();
+        self.pin_count = pin_count;
+        Ok(())
     }
 }
 

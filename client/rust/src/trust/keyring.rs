@@ -22,6 +22,7 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
 use rustls::sign::{CertifiedKey, SigningKey};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 use std::{env, fmt, fs, io, thread};
@@ -40,6 +41,8 @@ struct Inner {
     lists: Option<PathBuf>,
     /// Revocation lists that count whatever happens to the files. It is locked during a reload.
     pinned: Mutex<Files>,
+    /// The number of times that those lists were set.
+    pin_count: AtomicU64,
     loaded: Mutex<Loaded>,
 }
 
@@ -185,7 +188,13 @@ impl Keyring {
     }
 
     fn new(folder: PathBuf, lists: Option<PathBuf>, loaded: Loaded) -> Keyring {
-        Keyring(Arc::new(Inner { folder, lists, pinned: Mutex::default(), loaded: Mutex::new(loaded) }))
+        Keyring(Arc::new(Inner {
+            folder,
+            lists,
+            pinned: Mutex::default(),
+            pin_count: AtomicU64::new(0),
+            loaded: Mutex::new(loaded),
+        }))
     }
 
     /// Reads the folder in the environment variable `GONGJI_CERTS`, or `~/.config/gongji`.
@@ -218,6 +227,12 @@ impl Keyring {
             lists.into_iter().enumerate().map(|(number, list)| (format!("/{number}.crl"), list.to_vec()));
         *self.0.pinned.lock().unwrap_or_else(PoisonError::into_inner) = named.collect();
         self.reload();
+        self.0.pin_count.fetch_add(1, Ordering::Release);
+    }
+
+    /// A number that changes with each call of [`pin_lists`](Keyring::pin_lists).
+    pub(super) fn pin_count(&self) -> u64 {
+        self.0.pin_count.load(Ordering::Acquire)
     }
 
     /// The folder.

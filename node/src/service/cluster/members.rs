@@ -171,8 +171,8 @@ impl ClusterService {
         Ok(Member { instance, ..member })
     }
 
-    /// Contacts a node at its address for other nodes. If it has no cluster yet, it joins this one. Its
-    /// program must know the active rule level, or it would stop at its first snapshot.
+    /// Contacts a node at its address for other nodes. If it has no cluster yet, it joins this one, and
+    /// gets its revocation lists. Its program must know the active rule level, or it would stop at its first snapshot.
     pub(super) async fn join_peer(&self, node: NodeId, member: &Member) -> Result<(), Status> {
         let absent = |reason: Status| {
             let message =
@@ -197,7 +197,7 @@ impl ClusterService {
             );
             return Err(status::status(Reason::MemberTooOld, &message));
         }
-        Ok(())
+        self.shared.send_revocation_lists(node, member).await.map_err(absent)
     }
 
     pub(super) async fn handle_move(

@@ -104,7 +104,7 @@ fn fuzz_between_nodes() {
                 }),
             },
         ),
-        sealed(11, &pb::RevocationListsRequest { header: header() }),
+        sealed(11, &pb::RevocationListsRequest { header: header(), ..Default::default() }),
         sealed(12, &pb::RevocationListsResponse { header: header(), lists: Bytes::from_static(&[0x30; 9]) }),
     ];
     let words: &[&[u8]] = &[&[0xff; 10], &[0x0a], &[0x0b], &[0x80; 5]];
