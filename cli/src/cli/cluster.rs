@@ -285,6 +285,11 @@ async fn replace(nodes: &Nodes, lost: u64, member: &Member) -> Result<(), CliErr
     if is_member {
         operator.pass_on_eligibility(lost, new).await?;
         operator.remove(lost).await?;
+    } else {
+        show::warning(tr!(
+            "this run has removed nothing; unless an earlier one has, check the id {lost}",
+            lost
+        ));
     }
     show::line(tr!("{} is no longer a member; its id is never used again", node_label(lost)));
     Ok(())
