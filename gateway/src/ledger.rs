@@ -229,6 +229,11 @@ impl LedgerClient {
         self.request_ids(infno, msgid)[0]
     }
 
+    /// The request id of a message whose own time the ledger refuses, because ledger time was set back since.
+    pub fn present_request(&self, infno: &str, msgid: &str) -> RequestId {
+        ids::request(&self.hash(infno, msgid), clock::now())
+    }
+
     /// The request id with which a message has paid before, or else the one that it gets now. They can differ if the id has
     /// the gateway's time, and not the message's own.
     pub async fn first_request_id(&self, infno: &str, msgid: &str) -> Result<RequestId, GatewayError> {
@@ -344,10 +349,23 @@ impl LedgerClient {
 
     /// A person's recent payment of a bill that stands under a code that is not this institution's, if the gateway may read it.
     pub async fn foreign_payment(&self, person: &str, bill: &str) -> Option<Payment> {
-        let recent = self.reader().payments(person, Side::Beneficiary).next().await.ok()??.value;
-        recent.into_iter().find(|payment| {
-            payment.bill == bill && payment.institution != self.institution && is_outstanding(payment)
-        })
+        let payments = self.payments_of_bill(person, bill).await.ok()?;
+        payments
+            .into_iter()
+            .find(|payment| payment.institution != self.institution && is_outstanding(payment))
+    }
+
+    /// The payments of a bill among a person's recent ones, under any code that the gateway may read.
+    pub async fn payments_of_bill(&self, person: &str, bill: &str) -> Result<Vec<Payment>, GatewayError> {
+        match self.reader().payments(person, Side::Beneficiary).next().await {
+            Ok(page) => Ok(page
+                .into_iter()
+                .flat_map(|page| page.value)
+                .filter(|payment| payment.bill == bill)
+                .collect()),
+            Err(client::Error::Absent { .. }) => Ok(Vec::new()),
+            Err(error) => Err(error.into()),
+        }
     }
 
     /// The payments with this reference or bill, the newest first. Those under former codes follow.

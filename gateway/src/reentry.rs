@@ -13,6 +13,7 @@ use crate::{book, ids};
 use client::v1::{CancellationStep as Step, Payment, TrackCancellation};
 use client::{Client, Reason, RequestId, Yuan};
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::SystemTime;
 
 /// A reversal finds a payment under the number of any kind of settlement.
 const SETTLEMENT: &str = "2207";
@@ -139,8 +140,13 @@ impl TillRow {
             booked_on: Some(self.day.clone()),
         };
         // A refusal would use up the request id, which a later run needs.
-        let id = ledger.request(SETTLEMENT, &self.msgid);
-        if ledger.forecast(id, &share).await?.cash > 0 {
+        let mut id = ledger.request(SETTLEMENT, &self.msgid);
+        let mut forecast = ledger.forecast(id, &share).await;
+        if forecast.as_ref().is_err_and(|error| error.is(Reason::RequestExpired)) {
+            id = ledger.present_request(SETTLEMENT, &self.msgid);
+            forecast = ledger.forecast(id, &share).await;
+        }
+        if forecast?.cash > 0 {
             return Err(GatewayError::Refused { reason: Reason::NotCovered, text: String::new() });
         }
         ledger.settle(id, &share).await.map(drop)
@@ -211,11 +217,14 @@ fn in_order_of_entry(rows: &[TillRow]) -> Vec<&TillRow> {
 
 /// Enters the rows with aid that the ledger lacks. They must be in the order of time. A dry run only lists the differences.
 ///
+/// The ledger knows only its last restore. `lost_after` is the time after which an earlier one has lost payments.
+///
 /// # Errors
 /// The ledger has not answered, or does not take a row from this certificate.
 pub async fn reenter(
     client: &Client,
     mut rows: Vec<TillRow>,
+    lost_after: Option<SystemTime>,
     is_dry_run: bool,
 ) -> Result<Report, Interruption> {
     rows.retain(|row| row.aid != Yuan::ZERO);
@@ -229,9 +238,11 @@ pub async fn reenter(
 
     let mut bills: BTreeMap<_, Vec<&TillRow>> = BTreeMap::new();
     rows.iter().for_each(|row| bills.entry(row.bill()).or_default().push(row));
+    let evidence = doubt::Evidence::new(&rows, lost_after);
     let mut doubts = BTreeMap::new();
     for (bill, rows) in &bills {
-        let doubt = doubt::about(client, rows).await.map_err(|error| rows[0].interruption(error))?;
+        let doubt =
+            doubt::about(client, rows, &evidence).await.map_err(|error| rows[0].interruption(error))?;
         doubts.extend(doubt.map(|doubt| (*bill, doubt)));
     }
 
@@ -266,12 +277,15 @@ pub async fn reenter(
         let payment = row.payment(&row.ledger(client)).await.map_err(|error| row.interruption(error))?;
         let till = aid_at_till(&rows, payment.as_ref());
         let reason = reasons.get(&bill).copied();
-        let doubt = doubts.get(&bill).copied().or(reason.and_then(Doubt::of_refusal));
         let ledger = payment
             .iter()
             .flat_map(|payment| &payment.legs)
             .map(|leg| fen(&leg.amount) - fen(&leg.refunded))
             .sum();
+        let is_outdated =
+            till != ledger && payment.as_ref().is_some_and(|payment| doubt::has_gone_on(payment, &rows));
+        let doubt = doubts.get(&bill).copied().or(reason.and_then(Doubt::of_refusal));
+        let doubt = doubt.or(is_outdated.then_some(Doubt::Reversed));
         // A cancelled bill moves no money. But the sums of its days would keep its aid, and a reversal would bring it back unpaid.
         let is_missing = payment.is_none() && rows.iter().any(|row| row.cancels.is_none() && !row.is_void);
         if till != ledger || doubt.is_some() || is_missing {

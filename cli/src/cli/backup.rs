@@ -9,7 +9,7 @@ mod prune;
 mod save;
 mod service;
 
-pub use choice::Choice;
+pub use choice::{Choice, parse_time};
 
 use super::block_on;
 use super::export::line::format_stamp;

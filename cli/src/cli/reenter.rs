@@ -1,6 +1,6 @@
 //! `gongji reenter`: enters the payments and cancellations again that a restored ledger has lost.
 
-use super::family_aid;
+use super::{backup, family_aid};
 use crate::cli_error::{CliError, Exit};
 use crate::person_key::read_key;
 use crate::remote::connect::{Nodes, connect};
@@ -14,6 +14,7 @@ use spreadsheet::text::parse_day;
 use spreadsheet::{TableInput, TableReader, read_file, yuan};
 use std::collections::{HashMap, HashSet};
 use std::path::PathBuf;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 const COLUMNS: &[&str] = &[
     "fixmedins_code",
@@ -41,6 +42,9 @@ pub struct ReenterArgs {
     /// The platform pays no family aid of its own, so the file needs no column family_aid_pay
     #[arg(long)]
     no_family_aid: bool,
+    /// After several restores: the time that the first one has printed after MISSING [default: that of the last one]
+    #[arg(long, value_name = "TIME", value_parser = lost_after)]
+    lost_after: Option<SystemTime>,
     /// Only list the bills that differ
     #[arg(long)]
     dry_run: bool,
@@ -51,27 +55,35 @@ pub struct ReenterArgs {
     output: Output,
 }
 
+fn lost_after(text: &str) -> Result<SystemTime, String> {
+    let stamp = backup::parse_time(text).ok_or_else(|| tr!("write a time such as 2027-01-01T09:30:00"))?;
+    Ok(UNIX_EPOCH + Duration::from_millis(stamp.0))
+}
+
 pub async fn run(args: ReenterArgs) -> Result<Exit, CliError> {
     let key = read_key(&args.person_key)?;
     let mut rows = read_file(&args.file, |file| read_rows(file, &key))?;
     rows.iter_mut().for_each(|row| row.is_aid_of_ledger |= args.no_family_aid);
     connect(&args.nodes, Purpose::Read).await?;
-    let report =
-        reenter(&args.nodes.client()?, rows, args.dry_run).await.map_err(
-            |interruption| match interruption {
-                Interruption::NoAnswer => CliError::new(Exit::Unknown, tr!("the ledger has not answered"))
-                    .next(tr!("run the command again: it goes on")),
-                Interruption::WrongClock => {
-                    CliError::new(Exit::Refused, tr!("this machine's clock differs from the ledger's"))
-                        .next(tr!("set the clock, and run the command again: it goes on"))
-                }
-                Interruption::Rejected(setl_id, why) => {
-                    CliError::new(Exit::Refused, tr!("the nodes do not take the row of {setl_id}", setl_id))
-                        .because(why)
-                        .next(tr!("correct the row, or use the certificate of the province's gateway"))
-                }
-            },
-        )?;
+    let report = reenter(&args.nodes.client()?, rows, args.lost_after, args.dry_run).await.map_err(
+        |interruption| match interruption {
+            Interruption::NoAnswer => CliError::new(Exit::Unknown, tr!("the ledger has not answered"))
+                .next(tr!("run the command again: it goes on")),
+            Interruption::WrongClock => CliError::new(
+                Exit::Refused,
+                tr!("this machine's clock differs from the ledger's"),
+            )
+            .because(tr!(
+                "after set-time-back, the ledger also refuses all requests until the time requests_from"
+            ))
+            .next(tr!("set the clock, and run the command again: it goes on")),
+            Interruption::Rejected(setl_id, why) => {
+                CliError::new(Exit::Refused, tr!("the nodes do not take the row of {setl_id}", setl_id))
+                    .because(why)
+                    .next(tr!("correct the row, or use the certificate of the province's gateway"))
+            }
+        },
+    )?;
     print(&report, &args);
     Ok(if report.differences.is_empty() { Exit::Done } else { Exit::Differs })
 }
@@ -184,20 +196,33 @@ fn describe(doubt: Doubt) -> (&'static str, String) {
             "other_number",
             tr!("the ledger has its message under another setl_id; export that column as text"),
         ),
+        Doubt::OtherInstitution => (
+            "other_institution",
+            tr!("its medins_setl_id or the ledger names another institution; check fixmedins_code"),
+        ),
+        Doubt::OtherPatient => (
+            "other_patient",
+            tr!("the ledger or another row names another patient; check certno, psn_no and the key"),
+        ),
         Doubt::SettlementMissing => (
             "settlement_missing",
             tr!("neither the file nor the ledger has the settlement that is cancelled"),
         ),
-        Doubt::NotLost => {
-            ("not_lost", tr!("the nodes know of no restore that can have lost a payment of that time"))
-        }
+        Doubt::NotLost => (
+            "not_lost",
+            tr!(
+                "the nodes know of no restore that can have lost a payment of that time; if an earlier restore has, add --lost-after"
+            ),
+        ),
         Doubt::Revised => (
             "revised",
             tr!(
                 "a newer file has called the bill void, or its platform keeps it by revisions and sends it again"
             ),
         ),
-        Doubt::Reversed => ("reversed", tr!("the till has reversed its message; ask for a newer file")),
+        Doubt::Reversed => {
+            ("reversed", tr!("the till has reversed or cancelled it since; ask for a newer file"))
+        }
         Doubt::FamilyAid => (
             "family_aid",
             tr!(

@@ -1,14 +1,16 @@
 //! `gongji reenter`, with a case for each fault that it has had. Each case has a patient with a quota of 300.00.
 
 use crate::family::{DAUGHTER, HOSPITAL, ZHENGZHOU, populate, today, yuan};
-use crate::program::{start_single_node, text};
-use crate::restore::{save, start};
-use crate::single_node::{NODE, SingleNode};
+use crate::program::{CommandOutput, start_single_node, text, wait_until, with_addresses};
+use crate::restore::{create, save, start};
+use crate::single_node::{NODE, SingleNode, set, settings};
 use client::v1::{CancellationStep, Settle, TrackCancellation};
-use client::{Caller, Insurance, Kinship};
+use client::{Caller, InstitutionKind, Insurance, Kinship};
 use gateway::{IdentityDocument, OddNumbers, PersonKey};
+use node::Settings;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
+use std::time::Duration;
 
 const KEY: &str = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
 const HEADINGS: &str = "fixmedins_code,setl_id,init_setl_id,vali_flag,medins_setl_id,psn_no,psn_cert_type,certno,\
@@ -114,6 +116,42 @@ const CASES: &[Case] = {
         listed("a lost quota of a cancelled bill", Nothing, &["A 301", "X -301 of=A"], "REASON_NOT_COVERED"),
         listed("a cancellation that was paid out in cash", Nothing, &["A 50", "X 0 of=A"], "rows_differ"),
         entered("the same, but reversed", Nothing, &["A 50", "X 0 of=A valid=0"], 50, 1),
+        listed("a kept bill under another hospital", Paid, &["A 200 at=H41010000002"], "other_institution"),
+        listed(
+            "a lost bill with the message of another hospital",
+            Nothing,
+            &["A 50 message=H41010000002202611231015300001"],
+            "other_institution",
+        ),
+        listed(
+            "a reversal under another hospital",
+            Paid,
+            &["A 200 valid=0 at=H41010000002 message=H41010000001202611231015300001"],
+            "other_institution",
+        ),
+        listed("one bill under two hospitals", Nothing, &["A 50", "A 50 at=H41010000002"], "rows_differ"),
+        listed("a kept bill with another patient's document", Paid, &["A 200 card=0"], "other_patient"),
+        Case {
+            listed: Some("other_patient"),
+            ..entered(
+                "a lost bill with another document than its psn_no has",
+                Paid,
+                &["A 200", "B 50 card=0"],
+                200,
+                0,
+            )
+        },
+        Case {
+            listed: Some("other_patient"),
+            ..entered(
+                "a lost bill with the document of another psn_no",
+                Paid,
+                &["A 200", "B 50 psn=0"],
+                200,
+                0,
+            )
+        },
+        listed("a file from before a cancellation", Cancelled, &["A 200"], "reversed"),
         listed("a lost quota", Nothing, &["A 301"], "REASON_NOT_COVERED"),
         listed("a lost binding", Nothing, &["A 50 card=other"], "REASON_PERSON_UNKNOWN"),
     ]
@@ -176,16 +214,23 @@ fn write_rows(file: &Path, number: usize, rows: &[&str], today: &str) {
         let words: Vec<&str> = row.split(' ').collect();
         let value =
             |name: &str, usual| words.iter().find_map(|word| word.strip_prefix(name)).unwrap_or(usual);
+        let message = value("message=", words[0]);
         let ids = format!(
-            "{},{},{},M{}",
+            "{},{},{},{}",
             id(words[0]),
             id(value("of=", "")),
             value("valid=", "1"),
-            id(value("message=", words[0]))
+            if message.len() == 30 { message.to_owned() } else { format!("M{}", id(message)) }
         );
-        let patient = format!("N{number},01,TEST-ID-{number}{}", value("card=", ""));
+        // The first case has a patient with a donor.
+        let card = if value("card=", "") == "0" {
+            "0".to_owned()
+        } else {
+            format!("{number}{}", value("card=", ""))
+        };
+        let patient = format!("N{number}{},01,TEST-ID-{card}", value("psn=", ""));
         let rest = format!("390,11,{ZHENGZHOU},{} 23:59:59,{}", value("day=", today), value("family=", "0"));
-        lines.push(format!("{HOSPITAL},{ids},{patient},{},{rest}", words[1]));
+        lines.push(format!("{},{ids},{patient},{},{rest}", value("at=", HOSPITAL), words[1]));
     }
     if rows[0].contains("family=unknown") {
         lines.iter_mut().for_each(|line| line.truncate(line.rfind(',').expect("a last column")));
@@ -193,10 +238,20 @@ fn write_rows(file: &Path, number: usize, rows: &[&str], today: &str) {
     std::fs::write(file, lines.join("\r\n") + "\r\n").expect("written");
 }
 
+async fn reenter(cluster: &SingleNode, file: &Path, flags: &[&str]) -> CommandOutput {
+    let key = file.with_file_name("person.key");
+    std::fs::write(&key, KEY)
+        .and_then(|()| std::fs::set_permissions(&key, PermissionsExt::from_mode(0o600)))
+        .expect("written");
+    cluster.gongji([&["reenter", text(file), "--person-key", text(&key)], flags].concat()).await
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_is_proved_lost_is_entered_once_and_the_rest_is_listed() {
     let (dir, old) = start_single_node().await;
     populate(&old, yuan("90000.00")).await;
+    let henan = old.acting_as(Caller::province("41"));
+    old.done(henan.register_institution("H41010000002", InstitutionKind::Hospital, ZHENGZHOU, true)).await;
     let mut relations = Vec::new();
     for (number, case) in CASES.iter().enumerate() {
         relations.push(prepare(&old, number, case.kept).await);
@@ -204,13 +259,8 @@ async fn what_is_proved_lost_is_entered_once_and_the_rest_is_listed() {
     let backup = save(&old, dir.path()).await;
     old.node.shutdown().await;
     let new = start(dir.path(), NODE + 1, &["restore", "--from", text(&backup)]).await;
-    let [key, file] = ["person.key", "tills.csv"].map(|name| dir.path().join(name));
-    std::fs::write(&key, KEY)
-        .and_then(|()| std::fs::set_permissions(&key, PermissionsExt::from_mode(0o600)))
-        .expect("written");
-    let reenter = async |flags: &[&str]| {
-        new.gongji([&["reenter", text(&file), "--person-key", text(&key)], flags].concat()).await
-    };
+    let file = dir.path().join("tills.csv");
+    let reenter = async |flags: &[&str]| reenter(&new, &file, flags).await;
 
     for (number, (case, relation)) in CASES.iter().zip(&relations).enumerate() {
         eprintln!("{}", case.name);
@@ -233,12 +283,75 @@ async fn what_is_proved_lost_is_entered_once_and_the_rest_is_listed() {
         if case.listed == Some("family_aid") {
             reenter(&["--no-family-aid"]).await.done("rows entered again: 1");
         }
+        if case.name == "a reversed cancellation" {
+            write_rows(&file, number, &["X -200 of=A"], &today(&new));
+            let older = reenter(&["-o", "json"]).await.json(8);
+            assert_eq!(older["differences"][0]["doubt"], "reversed", "{older}");
+        }
     }
 
     // A refusal of the request's time must not send anybody to the patient.
     let last = CASES.len() - 1;
     write_rows(&file, last, &["Z 50"], &today(&new));
-    new.later(std::time::Duration::from_secs(3 * 86_400));
+    new.later(Duration::from_secs(3 * 86_400));
     reenter(&[]).await.failed(3, "clock differs");
+    new.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_bills_of_an_earlier_restore_are_entered_with_its_time() {
+    let (dir, old) = start_single_node().await;
+    populate(&old, yuan("900.00")).await;
+    let relation = prepare(&old, 0, Kept::Paid).await;
+    let file = dir.path().join("tills.csv");
+    write_rows(&file, 0, &["B 50 day=2026-01-05"], "");
+    let flags = ["--lost-after", "2026-01-05T09:30"];
+    assert_eq!(reenter(&old, &file, &flags).await.code, 8, "this ledger was never restored");
+    let backup = save(&old, dir.path()).await;
+    old.node.shutdown().await;
+
+    let new = start(dir.path(), NODE + 1, &["restore", "--from", text(&backup)]).await;
+    for flags in [&[][..], &["--lost-after", "2026-01-06T09:30"]] {
+        let output = reenter(&new, &file, flags).await;
+        assert!(output.code == 8 && output.out.contains("add --lost-after"), "{output:?}");
+    }
+    reenter(&new, &file, &flags).await.done("rows entered again: 1");
+    assert_eq!(new.national().relation(&relation).await.expect("the relation").value.used, "250.00");
+    new.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_message_from_before_ledger_time_was_set_back_is_entered() {
+    const HOUR_MS: u64 = 3_600_000;
+    let dir = tempfile::tempdir().expect("a folder");
+    let first = settings(NODE, &dir.path().join("node"));
+    let now = first.clock.now().0;
+    set(&first.clock, now - HOUR_MS);
+    let old = SingleNode::with(first).await;
+    populate(&old, yuan("900.00")).await;
+    let relation = prepare(&old, 0, Kept::Nothing).await;
+    let backup = save(&old, dir.path()).await;
+    old.node.shutdown().await;
+    let second = with_addresses(NODE + 1, &dir.path().join("new"));
+    create(&second, &["restore", "--from", text(&backup)]).await.done("new cluster ");
+    let new = SingleNode::restart(Settings { tick_interval: Duration::from_millis(20), ..second }).await;
+
+    // Two days ahead, the ledger forgets the request ids of an hour ago, and refuses older ones from then on.
+    set(&new.clock, now + 48 * HOUR_MS);
+    let forgotten_until = || new.node.state().reader().expect("a ledger").past.forgotten_until_ms;
+    wait_until("the ids are forgotten", async || forgotten_until() >= now - HOUR_MS).await;
+    new.clock.set_offset_ms(0);
+    let back = new.national().set_time_back().send().await.expect("allowed");
+    back.done().expect("ledger time is set back");
+    // In China, this was five hours ago.
+    let sent = time::OffsetDateTime::from(new.now() + Duration::from_millis(3 * HOUR_MS));
+    let message = format!("{HOSPITAL}{}{:02}00000001", sent.date().to_string().replace('-', ""), sent.hour());
+
+    let file = dir.path().join("tills.csv");
+    write_rows(&file, 0, &[&format!("A 50 message={message}")], &today(&new));
+    for entered in [1, 0] {
+        reenter(&new, &file, &[]).await.done(&format!("rows entered again: {entered}"));
+    }
+    assert_eq!(new.national().relation(&relation).await.expect("the relation").value.used, "50.00");
     new.node.shutdown().await;
 }

@@ -2,17 +2,25 @@
 
 use super::{TillRow, first_aid};
 use crate::error::GatewayError;
+use crate::ledger::LedgerClient;
 use crate::lost_days::{CLOCK_MARGIN, at_platform};
 use crate::{clock, ids};
+use client::v1::{Cancellation, Payment};
 use client::{Client, Reason};
+use std::collections::{HashMap, HashSet};
+use std::time::SystemTime;
 
 /// The reason why people must look at a bill.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Doubt {
-    /// Its rows have different amounts, as after a refund in part or in cash, or one row is both valid and void.
+    /// Its rows have different amounts, as after a refund in part or in cash, or two copies of one row differ.
     RowsDiffer,
     /// The ledger has a payment of the same message under another number.
     OtherNumber,
+    /// Its message has the code of another institution, or the ledger has paid the bill to another one.
+    OtherInstitution,
+    /// The ledger has paid the bill for another patient, or other rows of the file disagree on who the patient is.
+    OtherPatient,
     /// Neither the file nor the ledger has the settlement of a cancellation.
     SettlementMissing,
     /// The ledger was not restored, or to a later time, or the row lies in the future.
@@ -21,7 +29,7 @@ pub enum Doubt {
     FamilyAid,
     /// A platform keeps it by revisions, or an earlier run has found it void.
     Revised,
-    /// The till has reversed its message since the file was written.
+    /// The till has reversed or cancelled it since the file was written.
     Reversed,
 }
 
@@ -36,11 +44,83 @@ impl Doubt {
     }
 }
 
+/// What is known beside the rows of one bill.
+pub(super) struct Evidence<'a> {
+    /// The persons whom the file does not name consistently.
+    unclear_persons: HashSet<&'a str>,
+    /// The time after which an earlier restore has lost payments.
+    lost_after: Option<SystemTime>,
+}
+
+impl<'a> Evidence<'a> {
+    /// Each `psn_no` must have one person, each person one `psn_no`, and each bill one person.
+    pub(super) fn new(rows: &'a [TillRow], lost_after: Option<SystemTime>) -> Evidence<'a> {
+        let named = || rows.iter().filter(|row| !row.person.is_empty());
+        let keys: [fn(&TillRow) -> [&str; 2]; 3] =
+            [|row| [&row.psn_no, ""], |row| [&row.person, ""], |row| [&row.institution, &row.setl_id]];
+        let mut unclear_persons = HashSet::new();
+        for key in keys {
+            let mut first_rows = HashMap::new();
+            for row in named() {
+                let first = *first_rows.entry(key(row)).or_insert(row);
+                if first.person != row.person || first.psn_no != row.psn_no {
+                    unclear_persons.extend([first.person.as_str(), row.person.as_str()]);
+                }
+            }
+        }
+        Evidence { unclear_persons, lost_after }
+    }
+}
+
+/// True if a payment shows a reversal or a cancellation that is newer than the rows of its bill.
+pub(super) fn has_gone_on(payment: &Payment, rows: &[&TillRow]) -> bool {
+    let is_newer =
+        |known: &Cancellation| match rows.iter().find(|row| ids::bill(&row.setl_id) == known.number) {
+            Some(row) => !row.is_void && !known.confirmed,
+            None => known.confirmed,
+        };
+    payment.reversed || payment.cancellations.iter().any(is_newer)
+}
+
+/// True unless a row names another patient than its payment. An id that was replaced since still leads to the payment.
+async fn is_same_patient(
+    ledger: &LedgerClient,
+    row: &TillRow,
+    payment: &Payment,
+) -> Result<bool, GatewayError> {
+    if row.person.is_empty() || row.person == payment.beneficiary {
+        return Ok(true);
+    }
+    Ok(ledger
+        .payments_of_bill(&row.person, &payment.bill)
+        .await?
+        .iter()
+        .any(|own| own.payment == payment.payment))
+}
+
+/// True if a settlement that the ledger lacks under its code belongs to another institution.
+async fn has_other_institution(ledger: &LedgerClient, settlement: &TillRow) -> Result<bool, GatewayError> {
+    if let Some(code) = ids::institution(&settlement.msgid).filter(|code| *code != settlement.institution)
+        && !ledger.codes().await?.iter().any(|own| own == code)
+    {
+        return Ok(true);
+    }
+    let TillRow { person, setl_id, .. } = settlement;
+    Ok(!person.is_empty() && !ledger.payments_of_bill(person, &ids::bill(setl_id)).await?.is_empty())
+}
+
 /// Examines the rows of one bill.
-pub(super) async fn about(client: &Client, rows: &[&TillRow]) -> Result<Option<Doubt>, GatewayError> {
+pub(super) async fn about(
+    client: &Client,
+    rows: &[&TillRow],
+    evidence: &Evidence<'_>,
+) -> Result<Option<Doubt>, GatewayError> {
     let first = rows[0];
     let contradicts = |row: &&TillRow| {
-        rows.iter().any(|other| other.setl_id == row.setl_id && other.is_void != row.is_void)
+        rows.iter().any(|other| {
+            other.setl_id == row.setl_id
+                && (other.is_void != row.is_void || other.institution != row.institution)
+        })
     };
     if rows.iter().any(|row| row.aid != first.aid || row.is_paid_out || contradicts(row)) {
         return Ok(Some(Doubt::RowsDiffer));
@@ -54,6 +134,11 @@ pub(super) async fn about(client: &Client, rows: &[&TillRow]) -> Result<Option<D
         return Ok(Some(Doubt::Revised));
     }
     if let Some(payment) = payment {
+        for row in rows {
+            if !is_same_patient(&ledger, row, &payment).await? {
+                return Ok(Some(Doubt::OtherPatient));
+            }
+        }
         let fits = aid == first_aid(&payment) || aid > first_aid(&payment) && !first.is_aid_of_ledger;
         return Ok((!fits).then_some(Doubt::RowsDiffer));
     }
@@ -69,16 +154,23 @@ pub(super) async fn about(client: &Client, rows: &[&TillRow]) -> Result<Option<D
     if is_known {
         return Ok(Some(Doubt::OtherNumber));
     }
+    if has_other_institution(&settlement.ledger(client), settlement).await? {
+        return Ok(Some(Doubt::OtherInstitution));
+    }
     if settlement.is_void {
         return Ok(None);
     }
+    if evidence.unclear_persons.contains(settlement.person.as_str()) {
+        return Ok(Some(Doubt::OtherPatient));
+    }
     let lost_after = client.lost_after(&settlement.institution).await?.value;
+    let lost_after = lost_after.map(|last| evidence.lost_after.map_or(last, |earlier| earlier.min(last)));
     let time = format!("{} {}", settlement.day, settlement.time);
     let may_be_lost = lost_after.is_some_and(|after| {
         let earliest = clock::date_time(at_platform(after));
         time >= earliest || earliest.starts_with(&time)
     });
-    let is_future = settlement.day > clock::date_time(std::time::SystemTime::now() + CLOCK_MARGIN);
+    let is_future = settlement.day > clock::date_time(SystemTime::now() + CLOCK_MARGIN);
     Ok(if may_be_lost && !is_future {
         (!settlement.is_aid_of_ledger).then_some(Doubt::FamilyAid)
     } else {

@@ -98,7 +98,7 @@ fn rows_that_are_entered_days_later_count_on_their_own_days() {
             assert_eq!(hospital.compare("3201", &sums).await, (false, true), "{sums}");
         }
 
-        let report = reenter(&hospital.client, lost, false).await.expect("an answer");
+        let report = reenter(&hospital.client, lost, None, false).await.expect("an answer");
         assert_eq!((report.entered, report.differences), (3, Vec::new()));
         for sums in groups(&rows) {
             assert_eq!(hospital.compare("3201", &sums).await, (true, true), "{sums}");
