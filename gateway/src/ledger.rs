@@ -392,6 +392,19 @@ impl LedgerClient {
         }
     }
 
+    /// True if the ledger has seen the reversal of a message that it lacks. It remembers that for as long as a request id.
+    pub async fn is_reversed_in_advance(&self, infnos: &[&str], msgid: &str) -> Result<bool, GatewayError> {
+        for request in infnos.iter().flat_map(|infno| self.request_ids(infno, msgid)) {
+            let probe = self.reader().reverse(RequestId::fresh()).with_request_id(request);
+            match into_receipt(probe.forecast().await.map(|read| read.value)) {
+                Err(error) if error.is(Reason::ReversedBeforeArrival) => return Ok(true),
+                Err(error) if error.is_unreachable() => return Err(error),
+                _ => {}
+            }
+        }
+        Ok(false)
+    }
+
     /// Refunds all that is left of a payment.
     pub async fn refund(&self, request: RequestId, payment: &str) -> Result<Receipt, GatewayError> {
         match self.client.refund(payment).with_request_id(request).send().await {

@@ -29,7 +29,7 @@ mod front;
 #[cfg(test)]
 mod fuzz_messages;
 mod handler;
-mod ids;
+pub mod ids;
 mod incidents;
 mod ledger;
 mod lost_days;

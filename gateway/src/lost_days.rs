@@ -50,9 +50,9 @@ pub fn at_platform(time: SystemTime) -> SystemTime {
 }
 
 /// Reads the time of the restore from the cluster's id, at the node that has answered last.
-async fn restored_at(client: &Client) -> Option<SystemTime> {
+pub async fn restored_at(client: &Client) -> Option<SystemTime> {
     let mut node = ClusterClient::new(client.channel());
     let info = tokio::time::timeout(INFO_TIMEOUT, node.server_info(ServerInfoRequest {})).await.ok()?.ok()?;
-    let (seconds, _) = Uuid::parse_str(&info.get_ref().cluster).ok()?.get_timestamp()?.to_unix();
-    Some(UNIX_EPOCH + Duration::from_secs(seconds))
+    let (seconds, nanos) = Uuid::parse_str(&info.get_ref().cluster).ok()?.get_timestamp()?.to_unix();
+    Some(UNIX_EPOCH + Duration::new(seconds, nanos))
 }

@@ -91,6 +91,8 @@ pub enum MoneyTransaction {
 
 /// The numbers of settlements: of pharmacies, outpatients and inpatients.
 pub const SETTLEMENTS: [&str; 3] = ["2102", "2207", "2304"];
+/// The numbers of their cancellations.
+pub const CANCELLATIONS: [&str; 3] = ["2103", "2208", "2305"];
 
 impl MoneyTransaction {
     /// Reads the number of a transaction. Returns none for those that move no money. 21xx are of pharmacies,

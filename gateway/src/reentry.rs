@@ -9,6 +9,7 @@ pub use doubt::Doubt;
 
 use crate::error::GatewayError;
 use crate::ledger::{LedgerClient, Share, fen};
+use crate::lost_days::restored_at;
 use crate::{book, ids};
 use client::v1::{CancellationStep as Step, Payment, TrackCancellation};
 use client::{Client, Reason, RequestId, Yuan};
@@ -82,6 +83,8 @@ pub struct Report {
 pub enum Interruption {
     /// The ledger has not answered.
     NoAnswer,
+    /// The ledger was restored again meanwhile, and may have lost what this run has entered.
+    Restored,
     /// The nodes refuse the time in this machine's request ids.
     WrongClock,
     /// The nodes do not take the row with this `setl_id` from this certificate. The text is in Chinese.
@@ -246,6 +249,9 @@ pub async fn reenter(
         doubts.extend(doubt.map(|doubt| (*bill, doubt)));
     }
 
+    let cluster_time = async || restored_at(client).await.ok_or(Interruption::NoAnswer);
+    // Without a bill, no node has answered yet.
+    let first_cluster_time = if bills.is_empty() { None } else { Some(cluster_time().await?) };
     let mut report = Report::default();
     let mut reasons = BTreeMap::new();
     let mut open: Vec<&TillRow> = if is_dry_run { Vec::new() } else { in_order_of_entry(&rows) };
@@ -300,5 +306,8 @@ pub async fn reenter(
             });
         }
     }
-    Ok(report)
+    match first_cluster_time {
+        Some(first) if first != cluster_time().await? => Err(Interruption::Restored),
+        _ => Ok(report),
+    }
 }

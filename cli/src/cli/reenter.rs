@@ -42,7 +42,7 @@ pub struct ReenterArgs {
     /// The platform pays no family aid of its own, so the file needs no column family_aid_pay
     #[arg(long)]
     no_family_aid: bool,
-    /// After several restores: the time that the first one has printed after MISSING [default: that of the last one]
+    /// The time that a restore has printed after MISSING, if another one has followed or ledger time was ahead
     #[arg(long, value_name = "TIME", value_parser = lost_after)]
     lost_after: Option<SystemTime>,
     /// Only list the bills that differ
@@ -69,6 +69,10 @@ pub async fn run(args: ReenterArgs) -> Result<Exit, CliError> {
         |interruption| match interruption {
             Interruption::NoAnswer => CliError::new(Exit::Unknown, tr!("the ledger has not answered"))
                 .next(tr!("run the command again: it goes on")),
+            Interruption::Restored => {
+                CliError::new(Exit::Unknown, tr!("the ledger was restored again during this run"))
+                    .next(tr!("run the command again: it goes on"))
+            }
             Interruption::WrongClock => CliError::new(
                 Exit::Refused,
                 tr!("this machine's clock differs from the ledger's"),
@@ -93,6 +97,7 @@ fn read_rows(file: impl TableInput, key: &PersonKey) -> Result<Vec<TillRow>, Str
     let mut reader = TableReader::open_export(file, &[COLUMNS, &[COLUMNS, &[family_aid::COLUMN]].concat()])?;
     let mut rows = Vec::new();
     let mut cancelled_without_aid = HashSet::new();
+    let mut empty_lines = Vec::new();
     while reader.advance_past_totals("setl_id")? {
         if family_aid::aid_of_ledger(&reader)? != 0 {
             let (day, time) =
@@ -100,7 +105,17 @@ fn read_rows(file: impl TableInput, key: &PersonKey) -> Result<Vec<TillRow>, Str
             rows.push(read_row(&reader, key, day, time)?);
         } else {
             cancelled_without_aid.extend(cancelled_bill(&reader));
+            if reader.cell("acct_mulaid_pay")?.trim().is_empty() {
+                empty_lines.push(reader.line());
+            }
         }
+    }
+    if let Some(line) = empty_lines.first() {
+        show::warning(tr!(
+            "acct_mulaid_pay is empty in {count} of the rows, first in line {line}. They count as rows without aid, and are not entered",
+            empty_lines.len(),
+            line
+        ));
     }
     for row in rows.iter_mut().filter(|row| row.cancels.is_none() && !row.is_void) {
         row.is_paid_out = cancelled_without_aid.contains(&row.setl_id);
@@ -211,7 +226,7 @@ fn describe(doubt: Doubt) -> (&'static str, String) {
         Doubt::NotLost => (
             "not_lost",
             tr!(
-                "the nodes know of no restore that can have lost a payment of that time; if an earlier restore has, add --lost-after"
+                "the nodes know of no restore that can have lost a payment of that time; if one has printed an earlier time, add --lost-after"
             ),
         ),
         Doubt::Revised => (

@@ -15,6 +15,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 const SPINNER_INTERVAL: Duration = Duration::from_millis(200);
+/// The difference between ledger time and the clocks from which it gets a warning.
+const MAX_CLOCK_ERROR_MS: u64 = 60_000;
 
 #[derive(Debug, clap::Args)]
 pub struct RestoreArgs {
@@ -158,8 +160,14 @@ impl FirstNode {
 
     /// Describes the new cluster, and the next steps.
     pub fn print(&self, new_cluster: &NewCluster) {
-        let NewCluster { cluster, ledger_time, digest, begins, .. } = new_cluster;
-        show::line(tr!("  MISSING: everything that was decided after {}", format_stamp(*ledger_time)));
+        let NewCluster { cluster, ledger_time, complete_until, digest, begins, .. } = new_cluster;
+        show::line(tr!("  MISSING: everything that was decided after {}", format_stamp(*complete_until)));
+        if *ledger_time > clock::now().min(*complete_until).plus_ms(MAX_CLOCK_ERROR_MS) {
+            show::warning(tr!(
+                "ledger time is ahead, at {}. If the clocks of the old nodes were still ahead at the end, the loss begins that much earlier than MISSING says. Give its time to gongji reenter as --lost-after",
+                format_stamp(*ledger_time)
+            ));
+        }
         show::line(tr!(
             "  digest {}…; new ids begin at {begins}",
             digest.get(..8).unwrap_or_default(),

@@ -3,14 +3,18 @@
 use crate::family::{DAUGHTER, HOSPITAL, ZHENGZHOU, populate, today, yuan};
 use crate::program::{CommandOutput, start_single_node, text, wait_until, with_addresses};
 use crate::restore::{create, save, start};
-use crate::single_node::{NODE, SingleNode, set, settings};
+use crate::single_node::{NODE, SingleNode, address, set, settings};
 use client::v1::{CancellationStep, Settle, TrackCancellation};
-use client::{Caller, InstitutionKind, Insurance, Kinship};
-use gateway::{IdentityDocument, OddNumbers, PersonKey};
+use client::{Caller, Client, InstitutionKind, Insurance, Kinship};
+use gateway::reentry::{self, Interruption, TillRow};
+use gateway::{IdentityDocument, OddNumbers, PersonKey, ids};
 use node::Settings;
+use std::future::poll_fn;
 use std::os::unix::fs::PermissionsExt;
-use std::path::Path;
-use std::time::Duration;
+use std::path::{Path, PathBuf};
+use std::pin::pin;
+use std::task::Poll;
+use std::time::{Duration, SystemTime};
 
 const KEY: &str = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
 const HEADINGS: &str = "fixmedins_code,setl_id,init_setl_id,vali_flag,medins_setl_id,psn_no,psn_cert_type,certno,\
@@ -290,6 +294,9 @@ async fn what_is_proved_lost_is_entered_once_and_the_rest_is_listed() {
         }
     }
 
+    write_rows(&file, 0, &["A 200", "B NULL", "C "], &today(&new));
+    assert!(reenter(&[]).await.done("differ: 0").err.contains("empty in 2 of the rows, first in line 3"));
+
     // A refusal of the request's time must not send anybody to the patient.
     let last = CASES.len() - 1;
     write_rows(&file, last, &["Z 50"], &today(&new));
@@ -343,9 +350,7 @@ async fn a_message_from_before_ledger_time_was_set_back_is_entered() {
     new.clock.set_offset_ms(0);
     let back = new.national().set_time_back().send().await.expect("allowed");
     back.done().expect("ledger time is set back");
-    // In China, this was five hours ago.
-    let sent = time::OffsetDateTime::from(new.now() + Duration::from_millis(3 * HOUR_MS));
-    let message = format!("{HOSPITAL}{}{:02}00000001", sent.date().to_string().replace('-', ""), sent.hour());
+    let (message, _) = message_of_the_hour(new.now() - Duration::from_millis(5 * HOUR_MS), 1);
 
     let file = dir.path().join("tills.csv");
     write_rows(&file, 0, &[&format!("A 50 message={message}")], &today(&new));
@@ -354,4 +359,83 @@ async fn a_message_from_before_ledger_time_was_set_back_is_entered() {
     }
     assert_eq!(new.national().relation(&relation).await.expect("the relation").value.used, "50.00");
     new.node.shutdown().await;
+}
+
+/// A restored ledger in which the first patient has the bill A.
+async fn restored(dir: &Path, old: SingleNode) -> (SingleNode, PathBuf, String) {
+    populate(&old, yuan("900.00")).await;
+    let relation = prepare(&old, 0, Kept::Paid).await;
+    let backup = save(&old, dir).await;
+    old.node.shutdown().await;
+    (start(dir, NODE + 1, &["restore", "--from", text(&backup)]).await, backup, relation)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_lost_row_that_the_till_has_reversed_since_is_not_entered() {
+    let (dir, old) = start_single_node().await;
+    let (new, _, relation) = restored(dir.path(), old).await;
+    let file = dir.path().join("tills.csv");
+    for (number, (infno, row)) in [("2208", "X -200 of=A"), ("2102", "B 50")].into_iter().enumerate() {
+        let (message, sent) = message_of_the_hour(new.now(), number);
+        let request = ids::request(&ids::hash(HOSPITAL, infno, &message, "N0"), sent);
+        new.done(new.acting_as(Caller::institution(HOSPITAL)).reverse(request)).await;
+        write_rows(&file, 0, &[&format!("{row} message={message}")], &today(&new));
+        let report = reenter(&new, &file, &["-o", "json"]).await.json(8);
+        assert_eq!(report["differences"][0]["doubt"], "reversed", "{report}");
+    }
+    assert_eq!(new.national().relation(&relation).await.expect("the relation").value.used, "200.00");
+    new.node.shutdown().await;
+}
+
+/// The id of a message from the beginning of an hour, and its time.
+fn message_of_the_hour(time: SystemTime, number: usize) -> (String, SystemTime) {
+    let in_china = time::OffsetDateTime::from(time + Duration::from_secs(8 * 3_600));
+    let day = in_china.date().to_string().replace('-', "");
+    let message = format!("{HOSPITAL}{day}{:02}0000{number:04}", in_china.hour());
+    let time = ids::timestamp(&message).expect("a time");
+    (message, time)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_restore_during_a_run_sends_nobody_to_the_patient() {
+    let (dir, old) = start_single_node().await;
+    let (second, backup, relation) = restored(dir.path(), old).await;
+    let third = with_addresses(NODE + 2, &dir.path().join("third"));
+    create(&third, &["restore", "--from", text(&backup)]).await.done("new cluster ");
+    let client = Client::connect_lazy([address(&second.node), format!("http://{}", third.listen_api)])
+        .expect("addresses");
+    let rows = Vec::from_iter(["B", "C", "D"].map(|name| TillRow {
+        institution: HOSPITAL.into(),
+        msgid: format!("M{name}"),
+        setl_id: name.into(),
+        cancels: None,
+        is_void: false,
+        is_paid_out: false,
+        psn_no: "N0".into(),
+        person: PersonKey::new(KEY).person("01", "TEST-ID-0").to_string(),
+        aid: yuan("10.00"),
+        is_aid_of_ledger: true,
+        classes: ["390", "11", ZHENGZHOU].map(String::from),
+        day: today(&second),
+        time: "23:59:59".into(),
+    }));
+
+    // The run stands still from its first payment until the next cluster is there.
+    let mut run = pin!(reentry::reenter(&client, rows.clone(), None, false));
+    let has_paid = || second.node.state().reader().expect("a ledger").payments.len() > 1;
+    poll_fn(|context| {
+        if has_paid() {
+            return Poll::Ready(());
+        }
+        run.as_mut().poll(context).map(|result| panic!("it has ended before a payment: {result:?}"))
+    })
+    .await;
+    second.node.shutdown().await;
+    let third = SingleNode::restart(third).await;
+    assert_eq!(run.await.err(), Some(Interruption::Restored));
+
+    let report = reentry::reenter(&client, rows, None, false).await.expect("an answer");
+    assert_eq!(report.differences, []);
+    assert_eq!(third.national().relation(&relation).await.expect("the relation").value.used, "230.00");
+    third.node.shutdown().await;
 }

@@ -9,7 +9,7 @@ use crate::single_node::{NODE, SingleNode, address, member, settings};
 use client::{Caller, Client, Error, Reason, v1};
 use node::{Node, Settings};
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 use tokio::time::timeout;
 
 /// Runs a command that creates a cluster with this node.
@@ -190,6 +190,46 @@ async fn after_a_restore_on_a_clock_that_was_ahead_the_indexes_still_grow() {
         assert!(register(&third, "320200").await > paid + 1_000_000);
         third.node.shutdown().await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_loss_begins_by_the_clocks_and_not_by_a_ledger_time_that_is_ahead() {
+    let (dir, old) = start_single_node().await;
+    let dir = dir.path();
+    let folder = dir.join("backups");
+    std::fs::create_dir(&folder).expect("a folder");
+    old.later(Duration::from_secs(5 * 3_600));
+    register(&old, "320100").await;
+    let ahead = save(&old, dir).await;
+    old.clock.set_offset_ms(0);
+    let began = old.now() - Duration::from_millis(1);
+    register(&old, "320200").await;
+    old.gongji(["backup", "save", "--out", text(&folder)]).await.done("saved ");
+    let right = files(&folder, "backup").remove(0);
+    register(&old, "320300").await;
+    old.gongji(["backup", "log", "--out", text(&folder)]).await.done("log entries ");
+    old.node.shutdown().await;
+
+    let survivor = dir.join("node");
+    let ways: [&[&str]; 3] = [
+        &["restore", "--from", text(&right)],
+        &["restore", "--from", text(&folder)],
+        &["recover", "--accept-loss", "--from", text(&survivor)],
+    ];
+    for (node, way) in (NODE + 1..).zip(ways) {
+        let output =
+            create(&with_addresses(node, &dir.join(node.to_string())), way).await.done("new cluster ");
+        let printed = output.out.split("decided after ").nth(1).and_then(|rest| rest.lines().next());
+        let time: prost_types::Timestamp = printed.and_then(|time| time.parse().ok()).expect("a time");
+        assert!(
+            (began..=SystemTime::now()).contains(&SystemTime::try_from(time).expect("a time")),
+            "{output:?}"
+        );
+        assert!(output.err.contains("ledger time is ahead"), "{output:?}");
+    }
+    let output =
+        create(&with_addresses(NODE + 9, &dir.join("ahead")), &["restore", "--from", text(&ahead)]).await;
+    assert!(output.err.contains("the loss begins that much earlier"), "{output:?}");
 }
 
 /// Checks that a node refuses a watch and a feed from an index, because the ledger was restored to

@@ -4,6 +4,7 @@ use super::{TillRow, first_aid};
 use crate::error::GatewayError;
 use crate::ledger::LedgerClient;
 use crate::lost_days::{CLOCK_MARGIN, at_platform};
+use crate::message::{CANCELLATIONS, SETTLEMENTS};
 use crate::{clock, ids};
 use client::v1::{Cancellation, Payment};
 use client::{Client, Reason};
@@ -109,6 +110,25 @@ async fn has_other_institution(ledger: &LedgerClient, settlement: &TillRow) -> R
     Ok(!person.is_empty() && !ledger.payments_of_bill(person, &ids::bill(setl_id)).await?.is_empty())
 }
 
+/// True if a till has reversed a valid row that the ledger lacks, through a gateway of the restored ledger.
+async fn has_reversed_row(
+    client: &Client,
+    rows: &[&TillRow],
+    payment: Option<&Payment>,
+) -> Result<bool, GatewayError> {
+    for row in rows.iter().filter(|row| !row.is_void) {
+        let is_kept = payment.is_some_and(|payment| {
+            let number = ids::bill(&row.setl_id);
+            row.cancels.is_none() || payment.cancellations.iter().any(|known| known.number == number)
+        });
+        let infnos = if row.cancels.is_some() { CANCELLATIONS } else { SETTLEMENTS };
+        if !is_kept && row.ledger(client).is_reversed_in_advance(&infnos, &row.msgid).await? {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
 /// Examines the rows of one bill.
 pub(super) async fn about(
     client: &Client,
@@ -132,6 +152,9 @@ pub(super) async fn about(
     let is_void = payment.is_none() && rows.iter().any(|row| row.is_void && row.cancels.is_none());
     if !is_void && client.is_revised(&first.institution, ids::bill(first.bill().1)).await?.value {
         return Ok(Some(Doubt::Revised));
+    }
+    if has_reversed_row(client, rows, payment.as_ref()).await? {
+        return Ok(Some(Doubt::Reversed));
     }
     if let Some(payment) = payment {
         for row in rows {

@@ -101,6 +101,8 @@ pub struct NewCluster {
     pub index: u64,
     /// The ledger time of the state.
     pub ledger_time: Stamp,
+    /// The time after which decisions are missing, by the old cluster's clocks. Ledger time may have been ahead of them.
+    pub complete_until: Stamp,
     /// The state's digest, in hexadecimal.
     pub digest: String,
     /// The last log index before its first new decision.
@@ -354,7 +356,8 @@ pub fn restore(plan: &RestorePlan, founder: &Founder) -> Result<NewCluster, Faul
     let last = LogId { term: plan.backup.term, node: plan.backup.node, index: plan.until };
     let founded = rebuild(plan, &data_dir.path).and_then(|state| {
         Restore::write_earlier(Restore::of(&plan.backup.cluster).as_slice(), &data_dir.path)?;
-        bootstrap(founder, &data_dir, state, last, plan.backup.panicked_version.clone())
+        let written = plan.archives.is_empty().then_some(Stamp(plan.backup.written));
+        bootstrap(founder, &data_dir, state, last, written, plan.backup.panicked_version.clone())
     });
     founded.inspect_err(|_| clear(&data_dir.path))
 }
@@ -367,7 +370,7 @@ pub fn create<E: From<Fault>>(
 ) -> Result<NewCluster, E> {
     let data_dir = DataDir::reserve(&founder.data_dir, founder.node)?;
     let state = State::open(&data_dir.path, StateSettings::offline())?;
-    let founded = fill(&state).and_then(|last| Ok(bootstrap(founder, &data_dir, state, last, None)?));
+    let founded = fill(&state).and_then(|last| Ok(bootstrap(founder, &data_dir, state, last, None, None)?));
     founded.inspect_err(|_| clear(&data_dir.path))
 }
 
@@ -381,19 +384,22 @@ fn clear(dir: &Path) {
     std::fs::remove_file(dir.join(restores::RESTORES)).ok();
 }
 
-/// Turns a directory with a state into the data directory of a new cluster's first node. `panicked` is the version
-/// whose panic has stopped an earlier one.
+/// Turns a directory with a state into the data directory of a new cluster's first node. `last_clock` is the old
+/// cluster's clock at that state, which itself knows it only once it has applied an entry. `panicked` is the version
+/// whose panic has stopped an earlier cluster.
 fn bootstrap(
     founder: &Founder,
     data_dir: &DataDir,
     state: State,
     last: LogId,
+    last_clock: Option<Stamp>,
     panicked: Option<String>,
 ) -> Result<NewCluster, Fault> {
     let time = founding_time(founder, last.index, clock::now())?;
     let node = founder.node;
     let cluster = restores::restored_cluster_id(time, last.index);
     let ledger_time = state.applied().time;
+    let complete_until = last_clock.unwrap_or(state.reader()?.stamp).min(ledger_time);
     let log = LogId { term: last.term + 1, node, index: time.0 * MAX_ENTRIES_PER_MS };
 
     let member = Member { instance: data_dir.instance, ..founder.member.clone() };
@@ -415,7 +421,7 @@ fn bootstrap(
     // This must be last, because a node can start in the directory from now on.
     data_dir.set_cluster(cluster)?;
     let cluster = wire::cluster_to_proto(cluster);
-    Ok(NewCluster { cluster, index: last.index, ledger_time, digest, begins: log.index })
+    Ok(NewCluster { cluster, index: last.index, ledger_time, complete_until, digest, begins: log.index })
 }
 
 /// The first index in the log of a cluster that has reached an index. It is 0, except for a restored

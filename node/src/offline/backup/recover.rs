@@ -185,7 +185,8 @@ fn recover_into(
     }
     earlier.extend(Restore::of(&report.cluster));
     Restore::write_earlier(&earlier, new)?;
-    let founded = bootstrap(founder, data_dir, state, LogId { index: reached, ..last }, panicked_version)?;
+    let founded =
+        bootstrap(founder, data_dir, state, LogId { index: reached, ..last }, report.time, panicked_version)?;
     Ok((report, Some(founded)))
 }
 
