@@ -276,3 +276,6 @@ pub const MERGERS_KEEP_OFFICES: u16 = 8;
 
 /// The ledger notes the time of each office's last export (rule `person-export`).
 pub const EXPORT_REPORTS: u16 = 8;
+
+/// Quota that is recalled from an uncovered account is not retained (rule `retention-time`).
+pub const UNCOVERED_RECALLS: u16 = 8;

@@ -6,7 +6,7 @@ use crate::decision::{Event, Refusal};
 use crate::id::{FileNumber, RelationId};
 use crate::level;
 use crate::money::Fen;
-use crate::state::{RelationRecord, State};
+use crate::state::{PersonRecord, RelationRecord, State};
 use serde::{Deserialize, Serialize};
 
 /// Returns unused quota of the first wallet to the donor, also where quotas are final. If all of it returns,
@@ -53,11 +53,21 @@ impl Verb for RecallImport {
         let account = state.persons[donor].account_mut();
         account.unfreeze(amount);
         let available = account.available;
-        retention::follow_release(state, relation, amount);
+        if !is_unfrozen(state, &state.persons[donor]) {
+            retention::follow_release(state, relation, amount);
+        }
         let unused = state.relations[relation].unused;
         let reduced = Event::QuotaReduced { relation: id, amount, unused, available };
         Ok([reduced, Event::ImportRecalled { relation: id, file }].into_iter().collect())
     }
+}
+
+/// True if the book may never have frozen the recalled money. It must not take the place of a retained refund that was spent,
+/// or the account would stay uncovered. The money of an unanswered cancellation stays in any case.
+fn is_unfrozen(state: &State, donor: &PersonRecord) -> bool {
+    state.rule_level() >= level::UNCOVERED_RECALLS
+        && state.is_uncovered(donor)
+        && !donor.retentions(state.now).any(|retention| retention.unanswered)
 }
 
 /// The largest amount of a quota that can be taken back.

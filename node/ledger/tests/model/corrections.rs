@@ -188,7 +188,14 @@ impl Model {
         reasons.add_if(recalled == 0 || recalled > max_amount, Refusal::CorrectionTooLarge);
         reasons.check()?;
 
+        let retained = self.insured(donor).life.retained.clone();
         self.move_money(recalled, Pocket::Quota(relation), Pocket::Available(donor));
+        if self.rule_level >= level::UNCOVERED_RECALLS
+            && self.is_uncovered(self.insured(donor))
+            && self.retained(donor).all(|part| !part.unanswered)
+        {
+            self.insured_mut(donor).life.retained = retained;
+        }
         let record = self.relation_mut(relation);
         let of_first_wallet = recalled.min(imported);
         record.historic_until -= of_first_wallet;

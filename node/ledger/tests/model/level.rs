@@ -56,3 +56,4 @@ pub const RECOVERIES_STAND: u16 = 8;
 pub const INSURANCE_ORDER: u16 = 8;
 pub const ONLY_KEEPERS_GIVE: u16 = 8;
 pub const MERGERS_KEEP_OFFICES: u16 = 8;
+pub const UNCOVERED_RECALLS: u16 = 8;
