@@ -102,7 +102,11 @@ fn many_read_while_one_applies_and_checkpoints_run() {
                 }
             });
         }
-        log.replay(&state, 300).expect("apply");
+        // On a busy machine, all entries could be applied before a reader gets its turn.
+        for index in [100, 200, 300] {
+            log.replay(&state, index).expect("apply");
+            wait_until("a reader has seen the entry", || read.lock().contains_key(&index));
+        }
         done.store(true, Ordering::Relaxed);
     });
     // On a busy machine, the first checkpoint may end after the last entry.
