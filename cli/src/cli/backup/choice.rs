@@ -96,6 +96,8 @@ impl Choice {
     }
 
     /// The highest log index of any cluster in the files beside the chosen ones.
+    ///
+    /// [`Choice::source`] fails for a chosen folder that cannot be listed. The folder of a single file need not be readable.
     pub fn highest_index(&self) -> u64 {
         let beside = (!self.from.is_dir()).then(|| files::folder_of(&self.from));
         let folders = self.folders().map(PathBuf::as_path).chain(beside);

@@ -65,6 +65,7 @@ pub fn recover(
 ) -> Result<(RecoveryReport, Option<NewCluster>), Fault> {
     let mut survivors: Vec<Survivor> = Vec::new();
     for path in old {
+        // A missing path equals no survivor's, and is reported when it is opened.
         let real_path = path.canonicalize().ok();
         if survivors.iter().any(|survivor| survivor.dir.path.canonicalize().ok() == real_path) {
             return Err(Fault::config(
