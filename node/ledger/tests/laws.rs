@@ -183,7 +183,9 @@ fn retained_money_is_there_for_its_undoing() {
 
 #[test]
 fn worlds_that_have_once_failed() {
-    for seed in [20_260_128, 20_261_617, 1_798_692_401, 1_798_703_753, 1_798_711_118, 1_798_861_938] {
+    for seed in
+        [20_260_128, 20_261_617, 1_798_692_401, 1_798_703_753, 1_798_711_118, 1_798_861_938, 1_799_105_718]
+    {
         play_worlds(seed, 1);
     }
 }

@@ -95,7 +95,7 @@ pub struct Insured {
     pub releasing: Option<ReleaseCause>,
     /// The area that keeps the account, for persons who ever had 310.
     pub account: Option<Area>,
-    /// The days on which quotas were set or raised, with duplicates.
+    /// The days on which quotas were set or raised and which are remembered, with duplicates.
     pub raises: Vec<Day>,
     /// The last order of donors that the person has set.
     pub donor_order: Vec<RelationId>,

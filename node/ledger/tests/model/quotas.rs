@@ -141,6 +141,8 @@ impl Model {
             rotate_period(&mut insured.life.days, *last, now.day(), |day| day.month() >= open);
         }
         insured.raises.push(now.day());
+        // The other days are forgotten, even if time is set back to one of them.
+        insured.raises.retain(|day| *day == now.day() || insured.life.days.contains(day));
         if policy.offers {
             let offer = OfferId(at);
             let returns = next_at(now, policy.offer_return_minute);
