@@ -3,7 +3,7 @@
 # The parts run one after another. Each goes on with new seeds until its time is up, or until it has failed five times. The output
 # of failed runs stays in nightly/ until their part runs again. The end of the output names them with the commands that replay them, and
 # the exit code is 1. Tables and counts of successful runs are added to nightly/summary.
-# If chaos has an hour or more, it runs with --strict.
+# With 0 hours, each part runs once. Simulation and chaos run with --strict if they have an hour or more.
 set -u
 cd "$(dirname "$0")/.."
 minutes=$((${1:-8} * 60)) chosen=("${@:2}")
@@ -46,6 +46,7 @@ part() {
   while [ "$bad" -lt 5 ] && { [ "$rounds" -eq 0 ] || [ "$SECONDS" -lt "$until" ]; }; do
     seed=$((first + 1000000 * rounds)) rounds=$((rounds + 1)) said=nightly/$name-$rounds.txt
     left=$(((until - SECONDS + 59) / 60)) strict=
+    [ "$left" -gt 0 ] || left=1
     [ "$left" -lt 60 ] || strict=--strict
     round=${*//@seed/$seed} round=${round//@left/$left} round=${round//@strict/$strict}
     # Ends a run that hangs.
@@ -63,7 +64,7 @@ part() {
   echo "== $name: $rounds rounds, $bad failed"
 }
 program=GONGJI_TEST_BIN=$PWD/target/release/gongji
-part sim 35 target/release/tests sim --seed @seed --seeds 100000000 --minutes $((minutes * 35 / 100)) --go-on --shrink --strict
+part sim 35 target/release/tests sim --seed @seed --seeds 100000000 --minutes @left --go-on --shrink @strict
 part chaos 25 env "$program" scripts/chaos.sh @seed --minutes @left @strict
 part power 10 env "$program" scripts/power.sh @seed 30
 # With a disk that only pretends to sync, the test must find lost data.
