@@ -6,6 +6,7 @@ use crate::{run, until};
 use axum::http::StatusCode;
 use bridge::call::Action;
 use bridge::http::book::Answer;
+use bridge::http::version::Version;
 use bridge::settings::Settings;
 use client::Caller;
 use client::v1::transaction::Call;
@@ -124,6 +125,23 @@ fn each_posting_has_its_call_and_a_lost_or_damaged_store_costs_nothing() {
         province.expect(&["compare"], 0, "the books agree").await;
         let log = bridge.server.stderr();
         assert!(log.contains("the store cannot be read") && !log.contains(donor), "{log}");
+    });
+}
+
+#[test]
+fn compare_names_an_account_that_was_booked_from_higher_indexes() {
+    run(async |seed| {
+        let (_nation, province, families) = taken_over(seed, 1).await;
+        province.expect(&["compare"], 0, "the books agree").await;
+        {
+            let book = &mut *province.book.lock();
+            let account = book.account(&families[0].donor);
+            let mut version = Version::parse(&account.version).expect("the take-over has left a version");
+            version.position.index += 1_000_000;
+            account.version = version.to_string();
+        }
+        // Its figures agree, but no later payment would be booked.
+        province.expect(&["compare"], 8, ",AHEAD_OF_LEDGER,400.00,400.00,").await;
     });
 }
 

@@ -3,11 +3,13 @@
 use crate::backup::files;
 use crate::family::{DAUGHTER, FATHER, HOSPITAL, bind, populate, yuan};
 use crate::program::{
-    CommandOutput, HANG_TIMEOUT, gongji, start_single_node, text, wait_until, with_addresses,
+    CommandOutput, HANG_TIMEOUT, gongji, run, start_single_node, text, wait_until, with_addresses,
 };
 use crate::single_node::{NODE, SingleNode, address, member, settings};
 use client::{Caller, Client, Error, Reason, v1};
 use node::{Node, Settings};
+use std::fs::Permissions;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 use tokio::time::timeout;
@@ -190,6 +192,48 @@ async fn after_a_restore_on_a_clock_that_was_ahead_the_indexes_still_grow() {
         assert!(register(&third, "320200").await > paid + 1_000_000);
         third.node.shutdown().await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_folder_of_a_backup_that_cannot_be_listed_is_named() {
+    let (dir, old) = start_single_node().await;
+    let folder = dir.path().join("backups");
+    std::fs::create_dir(&folder).expect("a folder");
+    let backup = save(&old, &folder).await;
+    old.node.shutdown().await;
+
+    let is_root = rustix::process::geteuid().is_root();
+    let mut command = tokio::process::Command::new(if is_root { "setpriv" } else { "env" });
+    if is_root {
+        // With its capabilities, root lists any folder.
+        command.args(["--bounding-set=-all", "--inh-caps=-all"]);
+    }
+    let node = format!("{}=127.0.0.1:1,127.0.0.1:2", NODE + 1);
+    command.args([env!("CARGO_BIN_EXE_gongji"), "restore", "--lang", "en", "--node", &node]);
+    command.args(["--from", text(&backup), "--data-dir", text(&dir.path().join("restored"))]);
+    std::fs::set_permissions(&folder, Permissions::from_mode(0o100)).expect("a mode");
+    let output = run(command).await;
+    std::fs::set_permissions(&folder, Permissions::from_mode(0o700)).expect("a mode");
+    let output = output.done("new cluster ");
+    assert!(output.err.contains(&format!("{} cannot be listed", folder.display())), "{output:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_recovery_names_a_log_that_was_deleted() {
+    const WARNING: &str = "or is missing: it may have had later entries";
+    let (dir, old) = start_single_node().await;
+    old.gongji(["cluster", "snapshot"]).await.done("snapshot");
+    register(&old, "320100").await;
+    old.node.shutdown().await;
+    let survivor = dir.path().join("node");
+    let new = with_addresses(NODE + 1, &dir.path().join("recovered"));
+    let inspect = async || create(&new, &["recover", "--from", text(&survivor)]).await;
+    let whole = inspect().await;
+    assert!(whole.out.contains("its log ends at index") && !whole.out.contains(WARNING), "{whole:?}");
+
+    std::fs::remove_dir_all(survivor.join("log")).expect("removed");
+    let deleted = inspect().await;
+    assert!(deleted.code == 2 && deleted.out.contains(WARNING), "{deleted:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

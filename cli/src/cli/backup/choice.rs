@@ -97,7 +97,7 @@ impl Choice {
 
     /// The highest log index of any cluster in the files beside the chosen ones.
     ///
-    /// [`Choice::source`] fails for a chosen folder that cannot be listed. The folder of a single file need not be readable.
+    /// If a folder cannot be listed, [`Choice::source`] fails. For that of a single file, [`Choice::warn_of_unused_log`] warns.
     pub fn highest_index(&self) -> u64 {
         let beside = (!self.from.is_dir()).then(|| files::folder_of(&self.from));
         let folders = self.folders().map(PathBuf::as_path).chain(beside);
@@ -178,14 +178,20 @@ impl Choice {
 
     /// Tells of the archives that lie beside a single backup, and are not used. Those in `--log` may be an older copy.
     pub fn warn_of_unused_log(&self, plan: &RestorePlan) {
+        if self.from.is_dir() {
+            return;
+        }
         let beside = files::folder_of(&self.from);
+        let Ok(files) = known_files(beside) else {
+            return show::warning(tr!(
+                "{folder} cannot be listed, so the log archives and later backups in it are left out",
+                beside.display()
+            ));
+        };
         let is_later = |file: &NamedFile| {
             file.cluster == plan.backup.cluster && file.is_archive() && file.index > plan.until
         };
-        if !self.from.is_dir()
-            && self.until.is_none()
-            && known_files(beside).is_ok_and(|files| files.iter().any(is_later))
-        {
+        if self.until.is_none() && files.iter().any(is_later) {
             show::warning(tr!(
                 "later log entries lie beside this backup, and are restored only with --log {folder}",
                 beside.display()
