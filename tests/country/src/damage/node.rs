@@ -9,6 +9,7 @@ use crate::deployment::processes::Processes;
 use crate::deployment::programs::Invocation;
 use node::trust::issue::Authority;
 use std::fs;
+use std::path::Path;
 use testbed::cluster::Cluster;
 use tests::harness::wait_for;
 use tests::program::{self, CommandOutput};
@@ -16,6 +17,8 @@ use tests::program::{self, CommandOutput};
 const LEADER: usize = 0;
 const VICTIM: usize = 1;
 const STOLEN: &str = "operator/stolen";
+/// What the limit of the journal leaves beside its old segment: about two entries.
+const SPARE_JOURNAL_BYTES: u64 = 1024;
 
 pub async fn damage_node(country: &mut Country, processes: &mut Processes) -> Vec<String> {
     let older = live(country, processes).await;
@@ -88,10 +91,10 @@ async fn live(country: &mut Country, processes: &mut Processes) -> Files {
     cluster.restart(LEADER).await.expect("it starts");
     country.disturbed_until = Some(std::time::Instant::now() + ANSWER_TIMEOUT);
     work(country).await;
+    work(country).await;
     purge_log(country, cluster).await;
     work(country).await;
-    cluster.nodes[VICTIM].flags.push("--state-journal-keep=1KiB".into());
-    cluster.restart(VICTIM).await.expect("it starts");
+    restart_with_journal_limit(cluster, &older).await;
     processes.save_backup(&country.ledger).await;
     work(country).await;
     operate(country, &victim, &["cluster", "snapshot"]).await;
@@ -99,6 +102,30 @@ async fn live(country: &mut Country, processes: &mut Processes) -> Files {
     processes.cluster.converged().await.expect("it catches up");
     assert!(export(country, &victim).await.is_err(), "the journal must have a gap");
     older
+}
+
+/// Starts the node with a limit that has room for its old segment until the node has fetched entries of its second gap.
+/// With a smaller one, it would prune that segment at once, and fetch nothing.
+async fn restart_with_journal_limit(cluster: &mut Cluster, older: &Files) {
+    let dir = cluster.nodes[VICTIM].data.clone();
+    let limit = segment_bytes(&dir, "journal", |_| true) + SPARE_JOURNAL_BYTES;
+    cluster.nodes[VICTIM].flags.push(format!("--state-journal-keep={limit}B"));
+    cluster.restart(VICTIM).await.expect("it starts");
+    wait_for(ANSWER_TIMEOUT, "fetched entries displace the old segment", async || {
+        let fetched = segment_bytes(&dir, "backfill", |name| !older.0.contains_key(name));
+        (fetched > SPARE_JOURNAL_BYTES).then_some(())
+    })
+    .await;
+}
+
+/// The size of the chosen segments in a folder of a node, which may be pruning them.
+fn segment_bytes(dir: &Path, folder: &str, is_chosen: impl Fn(&str) -> bool) -> u64 {
+    let entries = fs::read_dir(dir.join(folder)).expect("a folder").flatten();
+    let segments = entries.filter(|entry| {
+        let name = format!("{folder}/{}", entry.file_name().display());
+        name.ends_with(".seg") && is_chosen(&name)
+    });
+    segments.flat_map(|entry| entry.metadata()).map(|file| file.len()).sum()
 }
 
 /// Lets the leader drop its log, so that a node which lacks entries gets a snapshot, and with it a gap.
