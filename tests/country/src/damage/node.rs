@@ -105,7 +105,7 @@ async fn live(country: &mut Country, processes: &mut Processes) -> Files {
 }
 
 /// Starts the node with a limit that has room for its old segment until the node has fetched entries of its second gap.
-/// With a smaller one, it would prune that segment at once, and fetch nothing.
+/// With a smaller one, a checkpoint before the first fetch would prune that segment, and the node would fetch nothing.
 async fn restart_with_journal_limit(cluster: &mut Cluster, older: &Files) {
     let dir = cluster.nodes[VICTIM].data.clone();
     let limit = segment_bytes(&dir, "journal", |_| true) + SPARE_JOURNAL_BYTES;
