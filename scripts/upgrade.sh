@@ -8,7 +8,7 @@
 # The programs of the releases are built once, and stay in target/upgrade.
 set -eu
 cd "$(dirname "$0")/.."
-releases=(f664c61 aade7ea 7d261b66 6cad4b8e 1a9d03e9) nodes=${1:-32}
+releases=(f664c61 aade7ea 7d261b66 6cad4b8e 1a9d03e9 e763fa55) nodes=${1:-32}
 GIT_CEILING_DIRECTORIES=$(dirname "$PWD")
 CARGO_TARGET_DIR=$(realpath -m "${CARGO_TARGET_DIR:-target}")
 export GIT_CEILING_DIRECTORIES CARGO_TARGET_DIR

@@ -24,7 +24,7 @@ open_scheme() {
 step "deploy the last release"
 for host in 32.{1..4}; do boot "$host" "$image"; done
 dpkg-deb --extract "$packages/$release.deb" released
-ln -s "$packages/$release.deb" 32/gongji_0.5.0_amd64.deb
+ln -s "$packages/$release.deb" 32/gongji_0.6.0_amd64.deb
 prepare 32.3
 client everybody national province/32 platform operator
 export GONGJI_ADDR=10.0.32.1:7701,10.0.32.2:7701,10.0.32.3:7701 GONGJI_CERTS=$PWD/everybody
@@ -37,7 +37,7 @@ open_scheme >/dev/null
 before=$(settings)
 pay 40000 &
 hospital=$!
-sed -i 's/gongji_0.5.0/gongji_0.6.0/' 32/inventory.yml
+sed -i 's/gongji_0.6.0/gongji_0.7.0/' 32/inventory.yml
 
 step "no upgrade while a voter is down"
 on 32.3 systemctl stop gongji
