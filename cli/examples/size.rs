@@ -100,6 +100,8 @@ fn begin(state: &State) -> Result<()> {
     let level =
         v1::transaction::Call::ActivateRules(v1::ActivateRules { level: ledger::level::LATEST.into() });
     apply(state, [(client::Caller::National, level)])?;
+    let provinces: std::collections::BTreeSet<&str> = AREAS.iter().map(|area| &area[..2]).collect();
+    apply(state, provinces.into_iter().map(workload::keep_in_ledger))?;
     let [donor, beneficiary] = [0, 1].map(|nth| person(nth).to_string());
     let enrol = |person| workload::enrol(person, Insurance::Employee, AREAS[0], 1_000_000, now);
     apply(state, [enrol(&donor), enrol(&beneficiary)].concat())?;

@@ -256,6 +256,7 @@ impl Node {
             tick_interval: settings.tick_interval,
             last_leader_contact_ms: AtomicU64::new(0),
             stale_donor_checks: Default::default(),
+            last_restore: Default::default(),
             undecided: Budget::new(MAX_UNDECIDED_TRANSACTIONS),
             institution_rate: RateLimiter::new(INSTITUTION_RATE),
             answers: Budget::new(MAX_ANSWER_BYTES),

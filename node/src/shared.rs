@@ -10,6 +10,7 @@ use crate::health::last_survey::Surveys;
 use crate::health::scrub_status::ScrubStatus;
 use crate::listener::{Budget, GroupQueues, LogThrottle, RateLimiter, Sessions};
 use crate::notary::Notary;
+use crate::offline::backup::{Restore, founded_at};
 use crate::offline::data_dir::DataDir;
 use crate::propose::Proposer;
 use crate::raft::transport::ConnectionPool;
@@ -18,6 +19,7 @@ use crate::read::Reads;
 use crate::trust::seal::SealCheck;
 use host::clock::Clock;
 use host::fatal::FatalSignal;
+use ledger::query::catch_up::LastRestore;
 use parking_lot::Mutex;
 use state::{Decisions, State};
 use std::collections::BTreeMap;
@@ -60,6 +62,8 @@ pub(crate) struct Shared {
     pub last_leader_contact_ms: AtomicU64,
     /// Counts the answers "no donors" that this node has given without a leader.
     pub stale_donor_checks: Mutex<LogThrottle>,
+    /// The restore that has created this cluster, if any. Set once the node has the state that it has kept.
+    pub last_restore: OnceLock<Option<LastRestore>>,
     /// Limits the transactions of clients that are not decided yet.
     pub undecided: Budget,
     /// Limits the transactions of each institution.
@@ -116,6 +120,20 @@ pub(crate) struct Shared {
 }
 
 impl Shared {
+    /// The restore that has created this cluster. None also while the node lacks the state that it has kept.
+    pub fn last_restore(&self, state: &state::Reader<'_>) -> Option<LastRestore> {
+        if let Some(known) = self.last_restore.get() {
+            return *known;
+        }
+        let cluster = self.pool.cluster()?;
+        let found = match Restore::of(&wire::cluster_to_proto(cluster)) {
+            Some(restore) if state.applied().index() < restore.to => return None,
+            Some(restore) => Some(LastRestore::new(state, founded_at(cluster), restore.to, restore.begins)),
+            None => None,
+        };
+        *self.last_restore.get_or_init(|| found)
+    }
+
     /// True until a node whose data directory is a copy has caught up.
     pub fn is_copy(&self) -> bool {
         self.data_dir.lock().as_ref().is_some_and(DataDir::is_copy)

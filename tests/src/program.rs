@@ -146,3 +146,13 @@ pub fn page_commands(page: &str) -> String {
     assert!(!blocks.is_empty(), "{page} has no commands");
     blocks.concat()
 }
+
+/// Creates a pseudonymisation key in a folder, unless it has one. Returns its file.
+pub fn new_key(folder: &std::path::Path) -> String {
+    let file = folder.join("person.key");
+    let name = file.display().to_string();
+    if !file.exists() {
+        assert_eq!(run(["person", "new-key", "--out", &name], b"").code, Some(0));
+    }
+    name
+}

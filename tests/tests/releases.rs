@@ -161,7 +161,10 @@ fn an_official_case_number_waits_for_the_end_of_the_upgrade() {
             let (code, output) = run_command(&["submit", "--lang", language], &suspend);
             assert!(code != Some(0) && output.contains(cause), "{output}");
         }
-        for (command, input) in [(&["upgrade", "finalize"][..], ""), (&["submit"], &suspend)] {
+        let key = program::new_key(cluster.path());
+        for (command, input) in
+            [(&["upgrade", "finalize", "--person-key", &key][..], ""), (&["submit"], &suspend)]
+        {
             let (code, output) = run_command(command, input);
             assert_eq!(code, Some(0), "{output}");
         }
@@ -170,6 +173,55 @@ fn an_official_case_number_waits_for_the_end_of_the_upgrade() {
         cluster.converged().await;
         let (_, output) = run_command(&["query", "institution", &hospital], "");
         assert!(output.contains(number), "{output}");
+    });
+}
+
+#[test]
+fn finalize_records_the_key_and_that_the_ledger_keeps_the_money_that_it_has() {
+    run(async |_| {
+        let mut cluster = Cluster::create(SINGLE_NODE);
+        let data = cluster.nodes[0].data.clone();
+        fs::create_dir(&data).expect("a folder");
+        tar(&["--extract", "--exclude=expected", "--file"], &archive_of("0.6.0"), &data);
+        cluster.allow_copies(0);
+        cluster.start_node(0).await;
+        cluster.converged().await;
+        let address = cluster.address(0);
+        let output = program::run(["upgrade", "finalize", "--addr", &address], b"");
+        assert!(output.code == Some(2) && output.stderr.contains("--person-key FILE"), "{output:?}");
+        let client = cluster.client(0);
+        assert!(!client.person_keys().await.expect("keys").value.is_required, "a refusal changes nothing");
+
+        let key = program::new_key(cluster.path());
+        let output = program::run(["upgrade", "finalize", "--addr", &address, "--person-key", &key], b"");
+        assert_eq!(output.code, Some(0), "{output:?}");
+        assert_eq!(client.person_keys().await.expect("keys").value.fingerprints.len(), 1);
+        for (province, has_money) in [("32", true), ("65", false)] {
+            let record = client.province(province).await.expect("a province").value;
+            assert_eq!(record.keeping_versions.len(), usize::from(has_money), "{province}");
+            assert!(!record.accounts_outside);
+        }
+    });
+}
+
+/// The release has saved a backup, and has archived the log of payments after it.
+#[test]
+fn the_backup_of_every_release_can_be_restored_with_its_log() {
+    run(async |_| {
+        let headings = include_str!("../../CHANGELOG.md").lines().filter_map(|line| line.strip_prefix("## "));
+        for version in headings.filter(|version| !version.contains("unreleased")) {
+            let mut cluster = Cluster::create(SINGLE_NODE);
+            let files = cluster.path().join("files");
+            fs::create_dir(&files).expect("a folder");
+            tar(&["--extract", "--file"], &archive_of(&format!("backups/{version}")), &files);
+            let expected = fs::read_to_string(files.join("expected")).expect("the digest");
+            found(&mut cluster, &["restore", "--from", files.join("backups").to_str().expect("UTF-8")]);
+
+            cluster.start_node(0).await;
+            assert_eq!(cluster.converged().await.remove(0).digest, expected.trim(), "{version}");
+            let audit = program::run(["audit", "--addr", &cluster.address(0)], b"");
+            assert_eq!(audit.code, Some(0), "{version}: {}", audit.stdout + &audit.stderr);
+        }
     });
 }
 

@@ -66,8 +66,9 @@ async fn install_under_load(scenario: &mut Scenario, part: u64, node_indexes: Ra
 
 /// Runs `gongji upgrade` with a node that runs. Returns the exit code and the output.
 fn upgrade(scenario: &Scenario, command: &str) -> (Option<i32>, String) {
-    let address = scenario.cluster.address(0);
-    let output = program::run(["upgrade", command, "--addr", &address], b"");
+    let key = program::new_key(scenario.cluster.path());
+    let with_key: &[&str] = if command == "finalize" { &["--person-key", &key] } else { &[] };
+    let output = run_next(scenario, 0, &[&["upgrade", command], with_key].concat(), "");
     (output.code, output.stdout + &output.stderr)
 }
 

@@ -184,6 +184,14 @@ async fn measure(args: BenchArgs) -> Result<Exit> {
         account_ratio: 0.0,
         seed,
     };
+    // The benchmark gives accounts to the ledger, and credits them. A node that cannot say has no key.
+    if client.person_keys().await.is_ok_and(|keys| !keys.value.fingerprints.is_empty()) {
+        return Err(CliError::usage(tr!(
+            "the scheme has been started in this ledger, so it is not one for tests"
+        ))
+        .next(tr!("run the benchmark on a new cluster, without gongji scheme start"))
+        .into());
+    }
     let started = Instant::now();
     register(&client, None, &plan.areas).await.map_err(from_testbed)?;
     let families = create_families(&client, None, &plan).await.map_err(from_testbed)?;

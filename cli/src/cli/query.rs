@@ -131,6 +131,8 @@ enum What {
     },
     /// The policy: current, past and future versions
     Policy,
+    /// The last restore, and the provinces that are still catching up
+    Restore,
     /// An area's tariff for a premium of a year
     Tariff {
         /// The area: 320500
@@ -341,6 +343,7 @@ impl QueryRunner {
                 self.decisions(request, rows).await?
             }
             What::Policy => self.policy().await?,
+            What::Restore => self.restore().await?,
             What::Tariff { area, premium, year } => self.tariff(area, premium, year).await?,
             What::Receipt { request_id, caller } => self.receipt(request_id, caller).await?,
             What::Payments { institution, reference } => self.payments(institution, reference).await?,
@@ -402,6 +405,14 @@ impl QueryRunner {
         let response = ask!(self.get_policy(v1::GetPolicyRequest { consistency: self.consistency }));
         let versions = show::rows(rows(&response["versions"]), &["effective"]);
         let text = format!("{}\n\n{versions}", show::record(&response["policy"]));
+        Ok(QueryResult { response, text })
+    }
+
+    async fn restore(&mut self) -> Result<QueryResult, CliError> {
+        let response = ask!(self.get_restore(v1::GetRestoreRequest { consistency: self.consistency }));
+        let restore = &response["restore"];
+        let text =
+            if restore.is_null() { tr!("this ledger was never restored") } else { show::record(restore) };
         Ok(QueryResult { response, text })
     }
 

@@ -1,13 +1,19 @@
 //! `gongji upgrade`: puts the rules of a new version into force once all nodes have it.
 
 use crate::cli_error::{CliError, Exit};
+use crate::person_key::read_key;
 use crate::remote::connect::{Nodes, connect};
+use crate::scheme::key::{self, demand_done};
+use crate::scheme::start::has_money;
 use crate::show;
 use client::trust::Purpose;
-use client::{Caller, Outcome};
+use client::{Caller, Client, Prepared};
+use ledger::level;
 use proto::v1::{self, Role};
 use provinces::node_label;
 use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::time::UNIX_EPOCH;
 
 /// The commands of `gongji upgrade`.
 #[derive(Debug, clap::Subcommand)]
@@ -25,6 +31,9 @@ pub enum UpgradeCommand {
         /// Do not wait for a node that is down. It can start only after its own upgrade; repeat it
         #[arg(long = "without", value_name = "NODE")]
         without: Vec<u64>,
+        /// The file with the pseudonymisation key; needed until the ledger has its fingerprint
+        #[arg(long, value_name = "FILE")]
+        person_key: Option<PathBuf>,
     },
 }
 
@@ -39,29 +48,77 @@ pub async fn run(command: UpgradeCommand) -> Result<Exit, CliError> {
                 Err(error) => show::next_step(error.next),
             }
         }
-        UpgradeCommand::Finalize { nodes, without } => {
-            let status = fetch_status(&nodes).await?;
-            let level = common_rule_level(&status, &without)?;
-            if level <= status.rule_level {
-                show::line(tr!("nothing to do: {}", in_force(&status)));
-                return Ok(Exit::Done);
-            }
-            let nation = nodes.client()?.acting_as(Caller::National);
-            let level = u16::try_from(level).map_err(|error| CliError::new(Exit::Bug, error.to_string()))?;
-            match nation.activate_rules(level).send().await? {
-                Outcome::Done(_) => show::line(tr!("rules of level {level} are in force", level)),
-                Outcome::Refused(refusal) => {
-                    let reason = i18n::reason(refusal.reason);
-                    return Err(CliError::new(Exit::Refused, reason).next(i18n::hint(refusal.reason)));
-                }
-                Outcome::Unknown(_) | Outcome::Reversed { .. } => {
-                    let message = tr!("the outcome is unknown");
-                    return Err(CliError::new(Exit::Unknown, message).next("gongji upgrade status"));
-                }
-            }
+        UpgradeCommand::Finalize { nodes, without, person_key } => {
+            finalize(&nodes, &without, person_key.as_deref()).await?
         }
     }
     Ok(Exit::Done)
+}
+
+/// Activates the newest rules, with the facts that they demand of a ledger. A second run completes an interrupted one.
+async fn finalize(nodes: &Nodes, without: &[u64], key: Option<&Path>) -> Result<(), CliError> {
+    let status = fetch_status(nodes).await?;
+    let newest = common_rule_level(&status, without)?;
+    let is_newer = newest > status.rule_level;
+    if !is_newer && key.is_none() && !status.scheme_not_started {
+        show::line(tr!("nothing to do: {}", in_force(&status)));
+        return Ok(());
+    }
+    let newest = u16::try_from(newest).map_err(|error| CliError::new(Exit::Bug, error.to_string()))?;
+    let nation = nodes.client()?.acting_as(Caller::National);
+    let lacks_key = newest >= level::PERSON_KEYS && nation.person_keys().await?.value.fingerprints.is_empty();
+    let key = match key {
+        Some(path) if lacks_key => Some(read_key(path)?),
+        None if lacks_key => {
+            return Err(CliError::usage(tr!("the ledger does not know the pseudonymisation key yet"))
+                .next("gongji upgrade finalize --person-key FILE"));
+        }
+        _ => None,
+    };
+
+    if is_newer {
+        let mut transactions = vec![nation.activate_rules(newest).prepare()];
+        if (status.rule_level + 1..=newest.into()).contains(&level::KEEPING_IS_CHOSEN.into()) {
+            transactions.extend(choices_of_the_ledger(&nation, status.rule_level).await?);
+        }
+        for outcome in nation.submit_batch(&transactions).await {
+            demand_done(outcome?)?;
+        }
+        show::line(tr!("rules of level {level} are in force", newest));
+    } else if key.is_none() {
+        show::line(tr!("nothing to do: {}", in_force(&status)));
+    }
+    if let Some(key) = key {
+        key::record(&nation, &[key]).await?;
+    }
+    Ok(())
+}
+
+/// A province whose money the ledger keeps has chosen that. These transactions say so, in the batch of the activation, so that no
+/// credit is refused in between.
+async fn choices_of_the_ledger(nation: &Client, in_force: u32) -> Result<Vec<Prepared>, CliError> {
+    let mut choices = Vec::new();
+    for province in provinces::PROVINCES.iter().map(|province| province.code.to_string()) {
+        let versions = match nation.province(&province).await {
+            Err(client::Error::Absent { .. }) => continue,
+            found => found?.value.keeping_versions,
+        };
+        let now = node::host::clock::time_of_day();
+        let has_begun = |version: &v1::AccountKeepingVersion| {
+            version
+                .effective
+                .and_then(|time| time.try_into().ok())
+                .is_some_and(|time: std::time::SystemTime| time <= now)
+        };
+        if !versions.iter().any(has_begun) && has_money(nation, &province).await? {
+            choices.push(nation.set_account_keeping(province, UNIX_EPOCH, false).prepare());
+        }
+    }
+    if in_force < level::OUTSIDE_ACCOUNTS.into() {
+        // The nodes take no choice below this level.
+        demand_done(nation.activate_rules(level::OUTSIDE_ACCOUNTS).send().await?)?;
+    }
+    Ok(choices)
 }
 
 async fn fetch_status(nodes: &Nodes) -> Result<v1::StatusResponse, CliError> {

@@ -51,7 +51,14 @@ pub fn render(status: &v1::StatusResponse) -> String {
         lines.push(tr!("at index {}: {verdict}", status.compared_index, verdict));
     }
     if status.scheme_not_started {
-        lines.push(tr!("the scheme has not been started, so the policy of January 2026 is in force; next: gongji scheme start"));
+        lines.push(tr!("the scheme has not been started; next: gongji scheme start --person-key FILE"));
+    }
+    if !status.catching_up.is_empty() {
+        let provinces = status.catching_up.join(", ");
+        lines.push(tr!(
+            "provinces that are catching up after the restore: {provinces}; next for each: docs/catch-up.md",
+            provinces
+        ));
     }
     if !status.provinces_without_fund.is_empty() {
         let provinces = status.provinces_without_fund.join(", ");

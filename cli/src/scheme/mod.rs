@@ -1,10 +1,11 @@
 //! `gongji scheme`: prints the published areas and rules of the scheme, and the terms of areas from a
 //! file, as transactions.
 //!
-//! The output is input for `gongji submit`. Only [`start`] sends anything, so an operator can read and change the
+//! The output is input for `gongji submit`. Only [`start`] and [`key`] send anything, so an operator can read and change the
 //! lines first. Effective dates must not be in the past, so the operator chooses them.
 
-mod start;
+pub mod key;
+pub mod start;
 mod terms;
 
 use crate::cli_error::{CliError, Exit};
@@ -39,8 +40,10 @@ const NOW_MS: u64 = 10_000;
 /// The commands of `gongji scheme`.
 #[derive(Debug, clap::Subcommand)]
 pub enum SchemeCommand {
-    /// Starts the scheme in a new ledger, or for further provinces: today's policy, open areas, and externally held accounts
+    /// Starts the scheme in a new ledger, or for further provinces: the key's fingerprint, open areas, and externally held accounts
     Start(start::StartArgs),
+    /// Records the fingerprint of the pseudonymisation key, so that programs refuse any other key
+    Key(key::KeyArgs),
     /// Registers pooling areas. The list has one area per prefecture: change it where a province
     /// pools otherwise
     Areas {
@@ -164,6 +167,7 @@ pub enum PolicyStage {
 pub fn run(command: SchemeCommand) -> Result<Exit> {
     let transactions: Vec<Value> = match command {
         SchemeCommand::Start(args) => return crate::cli::block_on(start::run(&args)),
+        SchemeCommand::Key(args) => return crate::cli::block_on(key::run(&args)),
         SchemeCommand::Areas { only } => {
             only.areas()?.map(|area| national("register_area", &json!({ "area": area }))).collect()
         }

@@ -1,20 +1,27 @@
-//! `gongji scheme start`: gives a new ledger today's policy, open areas, and externally held accounts.
+//! `gongji scheme start`: gives a new ledger the key's fingerprint, open areas, and externally held accounts.
 
 use super::Provinces;
+use super::key::{self, demand_done};
 use crate::cli_error::{CliError, Exit};
+use crate::person_key::read_key;
 use crate::remote::connect::{Nodes, connect};
 use crate::remote::effective::EffectiveTime;
 use crate::show;
 use client::trust::Purpose;
-use client::{Caller, Client, Keeper, Outcome, Prepared};
+use client::{Caller, Client, Keeper, Prepared};
+use gateway::PersonKey;
 use ledger::Policy;
 use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 #[derive(Debug, clap::Args)]
 pub struct StartArgs {
     #[command(flatten)]
     only: Provinces,
+    /// The file with the pseudonymisation key; needed until the ledger has its fingerprint
+    #[arg(long, value_name = "FILE")]
+    person_key: Option<PathBuf>,
     #[command(flatten)]
     nodes: Nodes,
 }
@@ -32,26 +39,28 @@ pub(super) async fn run(args: &StartArgs) -> Result<Exit, CliError> {
     let areas: Vec<&str> = args.only.areas()?.collect();
     let node = connect(&args.nodes, Purpose::Caller(Caller::National)).await?;
     let client = args.nodes.client()?.acting_as(Caller::National);
-    let versions = node.bulk_queries().get_policy(proto::v1::GetPolicyRequest::default()).await;
-    let policy = versions.map_err(node.call_error("scheme start"))?.get_ref().versions.len() <= 1;
+    let policies = node.bulk_queries().get_policy(proto::v1::GetPolicyRequest::default()).await;
+    let policies = policies.map_err(node.call_error("scheme start"))?.into_inner();
+    let policy =
+        policies.versions.len() <= 1 && !policies.policy.is_some_and(|policy| policy.donor_binds_alone);
     let missing = Missing { policy, ..Missing::of_areas(&client, &areas).await? };
     missing.check_unused(&client).await?;
+    let key = missing_key(&client, args.person_key.as_deref()).await?;
 
+    if let Some(key) = &key {
+        key::record(&client, std::slice::from_ref(key)).await?;
+    }
     let now = EffectiveTime::now(&node).await?;
     let transactions = missing.transactions(&client, now.time());
-    for outcome in client.submit_batch(&transactions).await {
-        let (exit, cause) = match outcome? {
-            Outcome::Done(_) => continue,
-            Outcome::Refused(refused) => (Exit::Refused, i18n::reason(refused.reason).to_owned()),
-            _ => (Exit::Unknown, tr!("the outcome is unknown: the transaction may have been done")),
-        };
-        return Err(CliError::new(exit, tr!("the scheme is not started yet"))
-            .because(cause)
-            .next(tr!("run the command again: it sends only what is missing")));
-    }
     if transactions.is_empty() {
-        show::line(tr!("everything has been set before, and stays as it is"));
+        if key.is_none() {
+            show::line(tr!("everything has been set before, and stays as it is"));
+        }
         return Ok(Exit::Done);
+    }
+    for outcome in client.submit_batch(&transactions).await {
+        demand_done(outcome?)
+            .map_err(|error| error.next(tr!("run the command again: it sends only what is missing")))?;
     }
     now.wait().await;
     if policy {
@@ -63,6 +72,30 @@ pub(super) async fn run(args: &StartArgs) -> Result<Exit, CliError> {
         missing.keeping.len()
     ));
     Ok(Exit::Done)
+}
+
+/// The key whose fingerprint the ledger lacks. None if it has that one, or cannot record any.
+async fn missing_key(client: &Client, path: Option<&Path>) -> Result<Option<PersonKey>, CliError> {
+    let recorded = client.person_keys().await?.value;
+    let is_missing = recorded.is_required && recorded.fingerprints.is_empty();
+    match path.map(read_key).transpose()? {
+        key @ Some(_) if is_missing => Ok(key),
+        None if is_missing => {
+            Err(CliError::usage(tr!("the ledger does not know the pseudonymisation key yet"))
+                .next(tr!("add --person-key FILE; gongji person new-key creates a key")))
+        }
+        Some(key) if recorded.is_required && !recorded.fingerprints.contains(&key.fingerprint()) => {
+            Err(CliError::new(Exit::Refused, tr!("the ledger has another pseudonymisation key"))
+                .next(tr!("to change the key, first name both files: gongji scheme key OLD NEW")))
+        }
+        _ => Ok(None),
+    }
+}
+
+/// True if the ledger has, or has had, money in the accounts of a province.
+pub async fn has_money(client: &Client, province: &str) -> Result<bool, CliError> {
+    let totals = client.account_totals(Keeper::Province(province.to_owned())).await?.value;
+    Ok([totals.credited, totals.available, totals.reserved, totals.held].iter().any(|sum| sum != "0.00"))
 }
 
 impl Missing {
@@ -85,21 +118,18 @@ impl Missing {
         Ok(missing)
     }
 
-    /// Where the ledger has persons, each of these changes needs preparation.
+    /// Where the ledger has money, each of these changes needs preparation.
     async fn check_unused(&self, client: &Client) -> Result<(), CliError> {
         for province in provinces::PROVINCES.iter().map(|province| province.code.to_string()) {
-            if self.policy
-                || self.keeping.iter().chain(&self.openings).any(|code| code.starts_with(&province))
-            {
-                let totals = client.account_totals(Keeper::Province(province.clone())).await?.value;
-                if totals.count + totals.insured > 0 {
-                    let message = tr!(
-                        "the ledger already has persons of province {province}, so nothing was changed",
-                        province
-                    );
-                    return Err(CliError::usage(message)
-                        .next(tr!("take the steps one by one: gongji scheme --help, and docs/go-live.md")));
-                }
+            let is_changed = self.policy
+                || self.keeping.iter().chain(&self.openings).any(|code| code.starts_with(&province));
+            if is_changed && has_money(client, &province).await? {
+                let message = tr!(
+                    "the ledger already has money of province {province}, so nothing was changed",
+                    province
+                );
+                return Err(CliError::usage(message)
+                    .next(tr!("take the steps one by one: gongji scheme --help, and docs/go-live.md")));
             }
         }
         Ok(())

@@ -1,6 +1,6 @@
 //! The first steps with a new ledger: `gongji cluster check` and `gongji scheme start`.
 
-use crate::family::{populate, yuan};
+use crate::family::{DAUGHTER, SUZHOU, populate, yuan};
 use crate::program::{Secured, start_single_node};
 use crate::single_node::{NODE, SingleNode};
 use std::time::Duration;
@@ -11,8 +11,15 @@ async fn one_command_starts_the_scheme_by_the_clock_of_the_cluster() {
     nation.cluster.later(Duration::from_secs(600));
     nation.issue("wang", "staff/national/wang.fang");
     nation.run("certs", &["status"]).await.done("next: gongji scheme start");
-    assert_eq!(nation.run("32", &["scheme", "start", "--province", "32"]).await.code, 7);
-    nation.run("wang", &["scheme", "start"]).await.done("344 areas were opened, and 32 provinces");
+    let folder = tempfile::tempdir().expect("a folder");
+    let key = new_key(&folder, "person.key").await;
+    assert_eq!(
+        nation.run("32", &["scheme", "start", "--province", "32", "--person-key", &key]).await.code,
+        7
+    );
+    nation.run("wang", &["scheme", "start"]).await.failed(2, "--person-key FILE");
+    let start = ["scheme", "start", "--person-key", &key];
+    nation.run("wang", &start).await.done("344 areas were opened, and 32 provinces");
     nation.run("wang", &["scheme", "start"]).await.done("stays as it is");
     assert!(!nation.run("certs", &["status"]).await.out.contains("scheme start"));
     let terms = ["send", "set-area-terms", "--area", "320500", "--effective", "now", "--terms-floor", "20"];
@@ -30,8 +37,59 @@ async fn one_command_starts_the_scheme_by_the_clock_of_the_cluster() {
 async fn a_ledger_with_accounts_is_not_changed_over() {
     let (_dir, cluster) = start_single_node().await;
     populate(&cluster, yuan("500.00")).await;
-    cluster.gongji(["scheme", "start"]).await.failed(2, "already has persons of province 32");
-    assert_eq!(cluster.client.province("32").await.expect("a province").value.keeping_versions, []);
+    cluster.gongji(["scheme", "start"]).await.failed(2, "already has money of province 32");
+    assert!(!cluster.client.province("32").await.expect("a province").value.accounts_outside);
+}
+
+async fn new_key(folder: &tempfile::TempDir, name: &str) -> String {
+    let path = folder.path().join(name).display().to_string();
+    crate::program::gongji(["person", "new-key", "--out", &path]).await.done("");
+    path
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_key_changes_only_by_way_of_two_keys() {
+    let (folder, cluster) = start_single_node().await;
+    let old = new_key(&folder, "old.key").await;
+    let new = new_key(&folder, "new.key").await;
+    let recorded = async || cluster.client.person_keys().await.expect("keys").value.fingerprints;
+    cluster.gongji(["scheme", "key", &old]).await.done("fingerprint");
+    let first = recorded().await;
+
+    cluster.gongji(["scheme", "key", &new]).await.failed(3, "gongji scheme key OLD NEW");
+    cluster.gongji(["scheme", "start", "--person-key", &new]).await.failed(3, "another pseudonymisation key");
+    assert_eq!(recorded().await, first);
+    cluster.gongji(["scheme", "key", &old, &new]).await.done(&first[0]);
+    let both = recorded().await;
+    cluster.gongji(["scheme", "key", &new]).await.done("");
+    assert_eq!(recorded().await, both[1..]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_new_ledger_has_the_policy_in_force_and_keeps_no_accounts_unasked() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let node = node::Node::start(crate::single_node::settings(NODE, folder.path())).await.expect("it starts");
+    let address = node.api_address().to_string();
+    let voter = format!("{NODE}={},{address}", node.peer_address());
+    crate::program::gongji(["cluster", "init", "--addr", &address, "--voter", &voter]).await.done("");
+    let client = client::Client::connect([crate::single_node::address(&node)]).await.expect("it listens");
+    assert!(client.policy().await.expect("a policy").value.donor_binds_alone);
+
+    let nation = client.acting_as(client::Caller::National);
+    nation.register_area(SUZHOU).send().await.expect("answered").done().expect("done");
+    let suzhou = client.acting_as(client::Caller::agency(SUZHOU));
+    let enrolled = suzhou.enrol_person(DAUGHTER, client::Insurance::Employee, SUZHOU).send().await;
+    enrolled.expect("answered").done().expect("done");
+    let credited =
+        suzhou.credit_account(DAUGHTER, yuan("1000.00"), "2027-01").send().await.expect("answered");
+    assert!(
+        matches!(credited, client::Outcome::Refused(refused) if refused.reason == client::Reason::KeepingNotChosen)
+    );
+
+    // Persons without money do not prevent the start.
+    let key = new_key(&folder, "person.key").await;
+    let start = ["scheme", "start", "--addr", &address, "--province", "32", "--person-key", &key];
+    crate::program::gongji(start).await.done("1 provinces have changed");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -118,6 +118,36 @@ impl Client {
         Ok(ask!(self.find_payment(request) -> is_revised))
     }
 
+    /// The last restore, with the provinces that are still catching up. None if the ledger was never restored.
+    pub async fn restore(&self) -> Result<Read<Option<pb::Restore>>, Error> {
+        let request = pb::GetRestoreRequest { consistency: self.consistency.into() };
+        Ok(ask!(self.get_restore(request) -> restore))
+    }
+
+    /// The fingerprints of the pseudonymisation keys that are in use.
+    pub async fn person_keys(&self) -> Result<Read<pb::PersonKeys>, Error> {
+        let request = pb::GetPersonKeysRequest { consistency: self.consistency.into() };
+        ask!(self.get_person_keys(request) -> keys).found("keys")
+    }
+
+    /// The whole answer of [`find_payment`](Client::find_payment), which also says if the bill may be lost.
+    pub async fn find_bill(
+        &self,
+        institution: impl Into<String>,
+        bill: impl Into<String>,
+    ) -> Result<pb::FindPaymentResponse, Error> {
+        let request = pb::FindPaymentRequest {
+            institution: institution.into(),
+            reference: bill.into(),
+            consistency: self.consistency.into(),
+        };
+        let deadline = Instant::now() + self.settings.deadline;
+        let attempts = self.call_with_retries(deadline, async |channel, timeout| {
+            Ok(querying(channel).find_payment(self.request(request.clone(), timeout)).await?.into_inner())
+        });
+        attempts.await.map_err(RetryError::into_error)
+    }
+
     /// If the ledger was restored, the time after which it may have lost payments. The institution must be registered.
     pub async fn lost_after(
         &self,

@@ -214,7 +214,7 @@ impl Update<'_> {
 
     fn export_report(&self) -> Call {
         let written_at = self.book.written_at().unwrap_or_else(host::clock::time_of_day);
-        Call::ReportExport(client::v1::ReportExport { written_at: Some(written_at.into()) })
+        Call::ReportExport(client::v1::ReportExport { written_at: Some(written_at.into()), digest: None })
     }
 
     fn report(

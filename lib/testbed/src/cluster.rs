@@ -279,7 +279,9 @@ impl Cluster {
 
     /// Initialises the cluster with its voters, and returns its id.
     async fn init(&self, voters: &[Member]) -> Result<String, Error> {
-        let request = InitRequest { voters: voters.to_vec(), ..InitRequest::default() };
+        // Only this policy lets the workloads accept relations and reduce quotas.
+        let policy = Some(node::wire::policy_to_proto(&ledger::Policy::NATIONAL_2026));
+        let request = InitRequest { voters: voters.to_vec(), policy, ..InitRequest::default() };
         let started = Instant::now();
         let mut is_retry = false;
         loop {

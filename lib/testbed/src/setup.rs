@@ -48,7 +48,8 @@ pub async fn submit(
     }
 }
 
-/// Registers areas with a hospital and a pharmacy each, and opens them. Areas that exist are used.
+/// Registers areas with a hospital and a pharmacy each, and opens them. Areas that exist are used. The ledger keeps
+/// the accounts of a province that has not chosen.
 ///
 /// # Errors
 /// The cluster does not answer, or refuses.
@@ -59,6 +60,8 @@ pub async fn register(
 ) -> Result<(), Error> {
     let registered = areas.iter().flat_map(|area| workload::register(area)).collect();
     submit(client, history, registered, &[Reason::AreaExists]).await?;
+    let choices = areas.iter().map(|area| workload::keep_in_ledger(&area[..2])).collect();
+    submit(client, history, choices, &[Reason::EffectiveInPast]).await?;
     let mut closed = areas.to_vec();
     for attempt in 0..MAX_OPENING_ATTEMPTS {
         let from = now(history) + FIRST_OPENING_DELAY * (1 << attempt);
@@ -113,7 +116,8 @@ pub async fn create_families(
                 receipt.as_ref().and_then(|receipt| receipt.relation()).unwrap_or_default().into();
         }
         let accepted = chunk.iter().flat_map(|family| family.accept(plan.quota)).collect();
-        submit(client, history, accepted, &[]).await?;
+        // Under the policy of October 2026, the donor has bound her relative alone.
+        submit(client, history, accepted, &[Reason::RelationNotPending]).await?;
     }
     Ok(families.into())
 }

@@ -82,6 +82,14 @@ pub fn register(area: &str) -> Vec<Request> {
     [(Caller::National, registered)].into_iter().chain(institutions).collect()
 }
 
+/// Lets the ledger keep the accounts of a province. It is refused with `EFFECTIVE_IN_PAST` if the province has chosen
+/// before, and below the rule level that demands a choice.
+pub fn keep_in_ledger(province: &str) -> Request {
+    let effective = Some(UNIX_EPOCH.into());
+    let choice = v1::SetAccountKeeping { province: province.into(), effective, ..Default::default() };
+    (Caller::National, Call::SetAccountKeeping(choice))
+}
+
 /// Opens an area for mutual aid.
 pub fn open(area: &str, from: SystemTime) -> Request {
     let opening = v1::SetAreaOpen { area: area.into(), from: Some(from.into()), until: None };

@@ -24,7 +24,7 @@ pub const BEFORE_GENESIS: u16 = 0;
 pub const GENESIS: u16 = 1;
 
 /// The highest level that this program knows. The first change of a rule after a release raises it.
-pub const LATEST: u16 = 8;
+pub const LATEST: u16 = 9;
 
 // Level 2.
 
@@ -279,3 +279,21 @@ pub const EXPORT_REPORTS: u16 = 8;
 
 /// Quota that is recalled from an uncovered account is not retained (rule `retention-time`).
 pub const UNCOVERED_RECALLS: u16 = 8;
+
+// Level 9.
+
+/// The ledger notes when each rule level was put into force.
+pub const ACTIVATIONS: u16 = 9;
+
+/// No money enters the accounts of a province that has not chosen who keeps them (rule `outside-choice`).
+pub const KEEPING_IS_CHOSEN: u16 = 9;
+
+/// The ledger knows the fingerprints of the pseudonymisation keys (rule `person-key`).
+pub const PERSON_KEYS: u16 = 9;
+
+/// The ledger knows which provinces have caught up after a restore, and which bills it has lost (rules `restore-catch-up` and
+/// `restore-lost-bill`).
+pub const CATCH_UP: u16 = 9;
+
+/// The ledger knows the file of each export, and refuses one that a newer export has replaced (rule `person-export`).
+pub const EXPORT_DIGESTS: u16 = 9;

@@ -132,7 +132,9 @@ mod register_province;
 mod release_relation;
 mod replace_id;
 mod replace_institution;
+mod report_caught_up;
 mod report_export;
+mod report_lost_bill;
 mod return_payout;
 mod reverse;
 mod reverse_payment;
@@ -146,6 +148,7 @@ mod set_calendar;
 mod set_coverage;
 mod set_direct_limits;
 mod set_insurance_status;
+mod set_person_keys;
 mod set_policy;
 mod set_priority;
 mod set_province_terms;
@@ -349,6 +352,9 @@ verbs! {
     SetRestrictions in set_restrictions,
     ReviseBill in revise_bill,
     ReportExport in report_export,
+    SetPersonKeys in set_person_keys,
+    ReportCaughtUp in report_caught_up,
+    ReportLostBill in report_lost_bill,
 }
 
 /// Refuses unless the condition holds.

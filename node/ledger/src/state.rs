@@ -87,8 +87,8 @@ pub(crate) use retention::is_cut_short;
 pub use revision::{Issuer, RevisionRecord};
 pub(crate) use scheme::add_version;
 pub use scheme::{
-    AreaRecord, CalendarRecord, DirectSweep, InstitutionRecord, LedgerRecord, Lineage, PastRecord,
-    ProvinceRecord, TariffRecord,
+    Activation, AreaRecord, CalendarRecord, DirectSweep, InstitutionRecord, LedgerRecord, Lineage,
+    PastRecord, ProvinceRecord, TariffRecord,
 };
 pub use submission::{SenderKeyRecord, SenderLink, SubmissionRecord};
 pub use suspension::Suspension;
@@ -101,8 +101,8 @@ pub(crate) use tables::{KeySet, PREFETCH_WIDTH, PrefetchVec};
 use crate::command::{Policy, Premium};
 use crate::decision::Refusal;
 use crate::id::{
-    ApplicationId, Area, CaseId, HoldId, Institution, OfferId, PaymentId, Person, Position, Province,
-    Reference, RefundId, RelationId, RequestId,
+    ApplicationId, Area, CaseId, FileDigest, HoldId, Institution, KeyFingerprint, OfferId, PaymentId, Person,
+    Position, Province, Reference, RefundId, RelationId, RequestId,
 };
 use crate::money::{Fen, Sum};
 use crate::sender::SenderKey;
@@ -253,6 +253,14 @@ pub struct State {
     pub revisions: Table<(Issuer, Reference), RevisionRecord>,
     /// The time of the last export of each province or area that has loaded one.
     pub exports: Map<crate::command::Caller, Stamp>,
+    /// The files that offices have loaded, each with the time of the newest export at that moment.
+    pub export_files: Map<(crate::command::Caller, FileDigest), Stamp>,
+    /// The activations of rule levels.
+    pub activations: Map<u16, Activation>,
+    /// The fingerprints of the pseudonymisation keys. There is one record at most.
+    pub person_keys: Map<(), Vec<KeyFingerprint>>,
+    /// The bills that institutions have reported as lost, with the time of the report.
+    pub lost_bills: Table<(Institution, Reference), Stamp>,
 
     // Indexes, which can be rebuilt from the records. Each has a line in `schema::INDEX_SPECS`.
     /// Pairs of payer and payee that owe each other something in a month.

@@ -196,6 +196,10 @@ fn book_fields(state: &State) -> Vec<(String, Vec<u8>)> {
             "province.direct_sweep".into(),
             encode(&ProvinceRecord { direct_sweep, ..ProvinceRecord::default() }),
         ),
+        (
+            "province.caught_up".into(),
+            encode(&ProvinceRecord { caught_up: Some(RELATION.0), ..ProvinceRecord::default() }),
+        ),
     ]
 }
 

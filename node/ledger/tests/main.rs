@@ -26,6 +26,7 @@ mod statistics;
 mod ticks;
 
 // Their tools. Tests of other crates include `random`, `fields`, `model` and `stage` by their paths.
+mod catch_up;
 mod checker;
 mod model;
 mod random;

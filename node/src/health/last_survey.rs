@@ -30,6 +30,8 @@ pub(crate) struct Survey {
     pub scheme_not_started: bool,
     /// Provinces for which the hard stop of the policy does not count, because they have no prepayment fund.
     pub without_fund: Vec<Province>,
+    /// Provinces that are catching up after a restore.
+    pub catching_up: Vec<Province>,
     /// The seconds since the last export of each province or area from which one is expected.
     pub export_ages: Vec<(String, u64)>,
 }

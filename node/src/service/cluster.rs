@@ -110,7 +110,7 @@ impl pb::cluster_server::Cluster for ClusterService {
         }
         let policy = match &request.policy {
             Some(policy) => wire::policy_from_proto("policy", policy)?,
-            None => Policy::default(),
+            None => Policy::OCTOBER_2026,
         };
         if self.has_genesis()? {
             return Err(status::status(Reason::AlreadyFormed, "this node is part of a cluster already"));

@@ -291,6 +291,9 @@ fn add_upkeep(metrics: &mut Metrics, shared: &Shared, survey: &Survey) {
     metrics.gauges("archive_last_timestamp_seconds", help, "service", runs.collect());
     let help = "The age of the last export of persons that a province or an area has loaded";
     metrics.gauges("export_age_seconds", help, "office", survey.export_ages.clone());
+    let catching_up = survey.catching_up.iter().map(|province| (province.to_string(), 1));
+    let help = "1 for each province that is catching up after a restore";
+    metrics.gauges("catching_up", help, "province", catching_up.collect());
     let findings = shared.audit_findings.load(Ordering::Relaxed) as f64;
     metrics.gauge("audit_findings", "Violations that the last audit of this node has found", findings);
 }

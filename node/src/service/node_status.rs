@@ -226,6 +226,7 @@ impl Shared {
             time: Some(wire::stamp_to_proto(self.consensus.time())),
             rule_level: survey.rule_level,
             scheme_not_started: survey.scheme_not_started,
+            catching_up: survey.catching_up.iter().map(ToString::to_string).collect(),
             autopilot: AutopilotSettings::of(&raft_status.members).map(|settings| settings.to_proto()),
             provinces_without_fund: survey.without_fund.iter().map(ToString::to_string).collect(),
         }
@@ -236,7 +237,15 @@ impl Shared {
         let heard_at = self.last_leader_contact_ms.load(std::sync::atomic::Ordering::Relaxed);
         let age_ms = if self.consensus.leads() { 0 } else { clock::now().0.saturating_sub(heard_at) };
         let ledger_time = Some(wire::stamp_to_proto(reader.time()));
-        pb::ReplyHeader { index: reader.applied().index(), age_ms, node: self.pool.node(), ledger_time }
+        let restore = self.last_restore(reader);
+        pb::ReplyHeader {
+            index: reader.applied().index(),
+            age_ms,
+            node: self.pool.node(),
+            ledger_time,
+            restored_at: restore.map(|restore| wire::stamp_to_proto(restore.at)),
+            lost_after: restore.map(|restore| wire::stamp_to_proto(restore.lost_after)),
+        }
     }
 }
 

@@ -65,7 +65,13 @@ impl Shared {
             survey.ledger = wire::cluster_to_proto(ledger.cluster);
         }
         survey.rule_level = state.rule_level().into();
-        survey.scheme_not_started = matches!(state.policies[..], [(_, ledger::Policy::NATIONAL_2026)]);
+        let lacks_key =
+            state.rule_level() >= ledger::level::PERSON_KEYS && state.person_keys.get(()).is_none();
+        survey.scheme_not_started =
+            lacks_key || matches!(state.policies[..], [(_, ledger::Policy::NATIONAL_2026)]);
+        if let Some(restore) = self.last_restore(&state) {
+            survey.catching_up = restore.provinces_catching_up(&state);
+        }
         // Below this level, nobody could end the alert.
         let can_report = state.rule_level() >= ledger::level::EXPORT_REPORTS;
         for (office, time) in ledger::query::exports::last_exports(&state).into_iter().filter(|_| can_report)

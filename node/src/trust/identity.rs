@@ -90,6 +90,8 @@ const PERMISSIONS: &[(&str, NamePredicate)] = &[
     ("/gongji.v1.Query/GetInstitution", MAY_READ_OR_GATEWAY),
     ("/gongji.v1.Query/GetPayment", MAY_READ_OR_GATEWAY),
     ("/gongji.v1.Query/GetPolicy", MAY_READ_OR_GATEWAY),
+    ("/gongji.v1.Query/GetPersonKeys", MAY_READ_OR_GATEWAY),
+    ("/gongji.v1.Query/GetRestore", |name| MAY_READ_OR_GATEWAY(name) || IS_BRIDGE(name) || MAY_OPERATE(name)),
     ("/gongji.v1.Query/ListPayments", MAY_READ_OR_GATEWAY),
     ("/gongji.v1.Query/Reconcile", MAY_READ_OR_GATEWAY),
     ("/gongji.v1.Query/GetProvince", |name| MAY_READ_OR_GATEWAY(name) || IS_BRIDGE(name)),

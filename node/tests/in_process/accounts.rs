@@ -90,6 +90,7 @@ async fn a_list_stays_at_its_index_while_the_ledger_and_its_files_change() {
             outcomes.for_each(|outcome| drop(outcome.expect("an outcome").done().expect("done")));
         }
     };
+    submit(vec![jiangsu.set_account_keeping("32", std::time::UNIX_EPOCH, false).prepare()]).await;
     let credit = |number| jiangsu.credit_account(person(number), yuan("0.01"), "2026-10").prepare();
     let enrol = |number| jiangsu.enrol_person(person(number), Insurance::Employee, area(number)).prepare();
     submit((0..PERSONS).map(enrol).chain([0, 2, PERSONS - 2].map(credit)).collect()).await;

@@ -158,7 +158,7 @@ async fn metrics_are_published_and_those_in_alerts_and_dashboard_exist() {
     let jiangsu = nation.client(&node, &["province/32"]).acting_as(Caller::province("32"));
     let written_at = Some(std::time::UNIX_EPOCH.into());
     jiangsu
-        .call(proto::v1::ReportExport { written_at })
+        .call(proto::v1::ReportExport { written_at, digest: None })
         .send()
         .await
         .expect("answered")

@@ -1,6 +1,6 @@
 //! A daughter in Suzhou, her father in Zhengzhou, and the hospital that he goes to.
 
-use crate::single_node::SingleNode;
+use crate::single_node::{SingleNode, keep_in_ledger};
 use client::{Caller, InstitutionKind, Insurance, Kinship, Receipt, Yuan};
 use std::time::Duration;
 
@@ -30,6 +30,7 @@ pub fn today(one: &SingleNode) -> String {
 /// retired.
 pub async fn populate(one: &SingleNode, account: Yuan) {
     let national = one.national();
+    keep_in_ledger(&national, &["32", "34", "41"]).await;
     for area in [SUZHOU, ZHENGZHOU] {
         one.done(national.register_area(area)).await;
         one.done(national.set_area_open(area, one.now() + Duration::from_secs(1))).await;

@@ -36,6 +36,7 @@ async fn pay_in_two_provinces(nation: &Nation, node: &Node) -> [String; 2] {
     let client = |name: &str, caller| nation.client(node, &[name]).acting_as(caller);
     nation.register_hospital(node).await;
     done(client("staff/national/wang", Caller::National).register_area("410100").send().await);
+    crate::single_node::keep_in_ledger(&client("staff/national/wang", Caller::National), &["32"]).await;
     let henan = client("staff/41/zhang", Caller::province("41"));
     done(
         henan.register_institution(FOREIGN_HOSPITAL, InstitutionKind::Hospital, "410100", true).send().await,

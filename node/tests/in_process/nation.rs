@@ -121,7 +121,10 @@ impl Nation {
         }
         let voters = nodes.iter().map(member).collect();
         let mut operator = ClusterClient::new(self.client(&nodes[0], &["operator"]).channel());
-        operator.init(pb::InitRequest { voters, ..Default::default() }).await.expect("a cluster forms");
+        operator
+            .init(pb::InitRequest { voters, policy: crate::single_node::january(), ..Default::default() })
+            .await
+            .expect("a cluster forms");
         nodes
     }
 

@@ -122,6 +122,7 @@ async fn the_latest_payments_are_listed_for_those_who_may_see_them() {
     let yuan = |text: &str| text.parse().expect("an amount");
     for call in [
         acting_as(Caller::National).register_area("320500").prepare(),
+        acting_as(Caller::National).set_account_keeping("32", std::time::UNIX_EPOCH, false).prepare(),
         acting_as(Caller::province("32"))
             .register_institution(HOSPITAL, InstitutionKind::Hospital, "320500", true)
             .prepare(),

@@ -53,12 +53,28 @@ pub fn address(node: &Node) -> String {
     format!("http://{}", node.api_address())
 }
 
+/// The policy under which relations need an acceptance, and quotas can be reduced.
+pub fn january() -> Option<pb::Policy> {
+    Some(node::wire::policy_to_proto(&ledger::Policy::NATIONAL_2026))
+}
+
+/// Lets the ledger keep the accounts of those of these provinces that have not chosen.
+pub async fn keep_in_ledger(client: &Client, provinces: &[&str]) {
+    let national = client.acting_as(Caller::National);
+    for province in provinces {
+        let choice = national.set_account_keeping(*province, std::time::UNIX_EPOCH, false);
+        drop(choice.send().await.expect("answered"));
+    }
+}
+
 /// Forms a cluster of fresh nodes, and returns a client of the first.
 pub async fn form(nodes: &[Node]) -> Client {
     let client = Client::connect([address(&nodes[0])]).await.expect("it listens");
     let voters = nodes.iter().map(member).collect();
     let mut stub = pb::cluster_client::ClusterClient::new(client.channel());
-    stub.init(pb::InitRequest { voters, ..Default::default() }).await.expect("a cluster forms");
+    stub.init(pb::InitRequest { voters, policy: january(), ..Default::default() })
+        .await
+        .expect("a cluster forms");
     client
 }
 

@@ -18,6 +18,7 @@ use ledger::command::{
     Credential, CredentialKind, CreditKind, DirectLimits, Enrolment, Expiry, InsuranceStatus, Party, Spend,
     Tariff,
 };
+use ledger::id::KeyFingerprint;
 use ledger::rules::*;
 use ledger::{Call, Day, Institution, MedType, Person, RelationId};
 use proto::v1::{self as pb, fund_quota, party::Who, set_quota, set_tariff, transaction::Call as PbCall};
@@ -26,6 +27,8 @@ use proto::v1::{self as pb, fund_quota, party::Who, set_quota, set_tariff, trans
 pub const MAX_ORDER: usize = 256;
 /// The most days in each list of a calendar.
 pub const MAX_CALENDAR_DAYS: usize = 366;
+/// The most fingerprints that a request may name. The rule takes fewer.
+const MAX_FINGERPRINTS: usize = 16;
 
 // `verbs` converts the verbs whose messages have the same fields. These are the other ones.
 conversions! {
@@ -122,6 +125,12 @@ crate::tests::values::random_structs! {
 impl Read<Vec<String>> for Vec<RelationId> {
     fn read(order: &Vec<String>) -> Result<Vec<RelationId>, BadField> {
         list(order, MAX_ORDER, "relations")
+    }
+}
+
+impl Read<Vec<String>> for Vec<KeyFingerprint> {
+    fn read(fingerprints: &Vec<String>) -> Result<Vec<KeyFingerprint>, BadField> {
+        list(fingerprints, MAX_FINGERPRINTS, "keys")
     }
 }
 

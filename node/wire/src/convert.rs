@@ -11,6 +11,7 @@ use super::BadField;
 use super::text::*;
 use ledger::decision::Legs;
 use ledger::digest::Digest;
+use ledger::id::{FileDigest, KeyFingerprint};
 use ledger::{
     ApplicationId, Area, CaseId, Day, Fen, FileNumber, HoldId, Institution, MedType, Month, OfferId,
     PaymentId, Person, Province, Reference, RefundId, RelationId, RequestId, Stamp, Sum,
@@ -71,6 +72,8 @@ texts! {
     Sum: parse_sum, format_sum;
     Month: parse_month, format_month;
     Day: parse_day, format_day;
+    KeyFingerprint: parse_fingerprint, format_fingerprint;
+    FileDigest: parse_file_digest, format_file_digest;
 }
 
 impl Read<String> for Reference {
@@ -199,6 +202,7 @@ optional_conversions! {
     Fen: String;
     Day: String;
     FileNumber: String;
+    FileDigest: String;
     Month: String;
     Person: String;
     Area: String;

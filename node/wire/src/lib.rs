@@ -64,7 +64,8 @@ pub use movements::*;
 pub use policy::{policy_from_proto, policy_to_proto};
 pub use records::*;
 pub use text::{
-    format_day, format_digest, format_fen, format_institution, format_month, format_person, stamp_to_proto,
+    format_day, format_digest, format_fen, format_fingerprint, format_institution, format_month,
+    format_person, stamp_to_proto,
 };
 
 use calls::call_from_proto;

@@ -10,6 +10,7 @@ pub use money::*;
 pub use time::*;
 
 use ledger::digest::Digest;
+use ledger::id::{FileDigest, KeyFingerprint};
 use ledger::{
     ApplicationId, Area, CaseId, FileNumber, HoldId, Institution, MedType, OfferId, PaymentId, Person,
     Position, Province, Reference, RefundId, RelationId, RequestId,
@@ -105,6 +106,28 @@ fn looks_like_identity_number(text: &str) -> bool {
 /// Writes a hash in hexadecimal digits.
 pub fn format_digest(hash: Digest) -> String {
     hex::encode(hash.bytes())
+}
+
+/// Reads the fingerprint of a key.
+pub fn parse_fingerprint(text: &str) -> Result<KeyFingerprint, Problem> {
+    let bytes = hex::FromHex::from_hex(text).map_err(|_| "is not 8 hexadecimal digits")?;
+    Ok(KeyFingerprint(u32::from_be_bytes(bytes)))
+}
+
+/// Writes the fingerprint of a key.
+pub fn format_fingerprint(fingerprint: KeyFingerprint) -> String {
+    format!("{:08x}", fingerprint.0)
+}
+
+/// Reads the digest of a file.
+pub fn parse_file_digest(text: &str) -> Result<FileDigest, Problem> {
+    let bytes = hex::FromHex::from_hex(text).map_err(|_| "is not 32 hexadecimal digits")?;
+    Ok(FileDigest(u128::from_be_bytes(bytes)))
+}
+
+/// Writes the digest of a file.
+pub fn format_file_digest(digest: FileDigest) -> String {
+    format!("{:032x}", digest.0)
 }
 
 /// Reads a log position: "1311-0".

@@ -17,13 +17,17 @@ Field { number: 3, name: "seal", is_list: false, inner: Some(4) },
 ListMessage { name: "Seal", is_request: false, fields: &[
 Field { number: 2, name: "certificates", is_list: true, inner: None },
 ] },
-ListMessage { name: "SetRestrictions", is_request: false, fields: &[
-Field { number: 2, name: "removed_nodes", is_list: true, inner: None },
+ListMessage { name: "SetPersonKeys", is_request: false, fields: &[
+Field { number: 1, name: "fingerprints", is_list: true, inner: None },
 ] },
 ListMessage { name: "Transaction", is_request: false, fields: &[
-Field { number: 24, name: "set_priority", is_list: false, inner: Some(8) },
-Field { number: 52, name: "set_calendar", is_list: false, inner: Some(7) },
-Field { number: 93, name: "set_restrictions", is_list: false, inner: Some(5) },
+Field { number: 24, name: "set_priority", is_list: false, inner: Some(9) },
+Field { number: 52, name: "set_calendar", is_list: false, inner: Some(8) },
+Field { number: 93, name: "set_restrictions", is_list: false, inner: Some(7) },
+Field { number: 96, name: "set_person_keys", is_list: false, inner: Some(5) },
+] },
+ListMessage { name: "SetRestrictions", is_request: false, fields: &[
+Field { number: 2, name: "removed_nodes", is_list: true, inner: None },
 ] },
 ListMessage { name: "SetCalendar", is_request: false, fields: &[
 Field { number: 2, name: "holidays", is_list: true, inner: None },

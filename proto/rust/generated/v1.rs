@@ -67,6 +67,8 @@ pub enum Reason {
     EffectiveInPast = 303,
     /// A day that must have come is in the future.
     DateInFuture = 314,
+    /// The office has loaded this file before, and a newer export since.
+    ExportReplaced = 317,
     /// An opening ends before it starts.
     PeriodEmpty = 304,
     /// A parameter of the policy is out of range.
@@ -172,6 +174,9 @@ pub enum Reason {
     AccountOutside = 431,
     /// The ledger keeps the account, so no quota is funded from outside.
     AccountInside = 432,
+    /// The province has not chosen who keeps its accounts. A setting that gives them to the ledger and also changes
+    /// the seconds of applications is no such choice.
+    KeepingNotChosen = 442,
     /// The account or the total of the quota would exceed the largest amount.
     AmountOverflow = 405,
     /// The person's insurance does not allow a payout for this reason.
@@ -400,6 +405,7 @@ impl Reason {
             Self::NotBegun => "REASON_NOT_BEGUN",
             Self::EffectiveInPast => "REASON_EFFECTIVE_IN_PAST",
             Self::DateInFuture => "REASON_DATE_IN_FUTURE",
+            Self::ExportReplaced => "REASON_EXPORT_REPLACED",
             Self::PeriodEmpty => "REASON_PERIOD_EMPTY",
             Self::PolicyOutOfRange => "REASON_POLICY_OUT_OF_RANGE",
             Self::CalendarInvalid => "REASON_CALENDAR_INVALID",
@@ -452,6 +458,7 @@ impl Reason {
             Self::ReferenceUsed => "REASON_REFERENCE_USED",
             Self::AccountOutside => "REASON_ACCOUNT_OUTSIDE",
             Self::AccountInside => "REASON_ACCOUNT_INSIDE",
+            Self::KeepingNotChosen => "REASON_KEEPING_NOT_CHOSEN",
             Self::AmountOverflow => "REASON_AMOUNT_OVERFLOW",
             Self::PayoutNotAllowed => "REASON_PAYOUT_NOT_ALLOWED",
             Self::PayoutExceedsBalance => "REASON_PAYOUT_EXCEEDS_BALANCE",
@@ -571,6 +578,7 @@ impl Reason {
             "REASON_NOT_BEGUN" => Some(Self::NotBegun),
             "REASON_EFFECTIVE_IN_PAST" => Some(Self::EffectiveInPast),
             "REASON_DATE_IN_FUTURE" => Some(Self::DateInFuture),
+            "REASON_EXPORT_REPLACED" => Some(Self::ExportReplaced),
             "REASON_PERIOD_EMPTY" => Some(Self::PeriodEmpty),
             "REASON_POLICY_OUT_OF_RANGE" => Some(Self::PolicyOutOfRange),
             "REASON_CALENDAR_INVALID" => Some(Self::CalendarInvalid),
@@ -623,6 +631,7 @@ impl Reason {
             "REASON_REFERENCE_USED" => Some(Self::ReferenceUsed),
             "REASON_ACCOUNT_OUTSIDE" => Some(Self::AccountOutside),
             "REASON_ACCOUNT_INSIDE" => Some(Self::AccountInside),
+            "REASON_KEEPING_NOT_CHOSEN" => Some(Self::KeepingNotChosen),
             "REASON_AMOUNT_OVERFLOW" => Some(Self::AmountOverflow),
             "REASON_PAYOUT_NOT_ALLOWED" => Some(Self::PayoutNotAllowed),
             "REASON_PAYOUT_EXCEEDS_BALANCE" => Some(Self::PayoutExceedsBalance),
@@ -750,7 +759,7 @@ pub struct Transaction {
     /// The call. Exactly one is required.
     #[prost(
         oneof = "transaction::Call",
-        tags = "10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, 63, 64, 65, 66, 67, 68, 69, 70, 71, 72, 73, 74, 75, 76, 77, 78, 79, 80, 81, 82, 83, 84, 85, 86, 87, 88, 91, 92, 93, 94, 95"
+        tags = "10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, 63, 64, 65, 66, 67, 68, 69, 70, 71, 72, 73, 74, 75, 76, 77, 78, 79, 80, 81, 82, 83, 84, 85, 86, 87, 88, 91, 92, 93, 94, 95, 96, 97, 98"
     )]
     pub call: ::core::option::Option<transaction::Call>,
 }
@@ -1019,6 +1028,15 @@ pub mod transaction {
         /// Notes that an office has loaded its daily export.
         #[prost(message, tag = "95")]
         ReportExport(super::ReportExport),
+        /// Records the fingerprints of the pseudonymisation keys.
+        #[prost(message, tag = "96")]
+        SetPersonKeys(super::SetPersonKeys),
+        /// Says that a province has entered again what a restore has lost.
+        #[prost(message, tag = "97")]
+        ReportCaughtUp(super::ReportCaughtUp),
+        /// Marks a bill whose aid a restore has lost.
+        #[prost(message, tag = "98")]
+        ReportLostBill(super::ReportLostBill),
     }
 }
 impl ::prost::Name for Transaction {
@@ -2887,7 +2905,8 @@ pub struct SetAccountKeeping {
     /// The province, by its two digits.
     #[prost(string, tag = "1")]
     pub province: ::prost::alloc::string::String,
-    /// The time from which this is in force. It must not be in the past.
+    /// The time from which this is in force. It must not be in the past, but a first choice with an earlier time
+    /// is in force at once.
     #[prost(message, optional, tag = "2")]
     pub effective: ::core::option::Option<::prost_types::Timestamp>,
     /// True if the province keeps the accounts in its own book. The ledger then holds only money that
@@ -3484,11 +3503,15 @@ impl ::prost::Name for ReviseBill {
 }
 /// Notes that a province or an area has brought its persons up to date, so that the nodes can tell when the next export is
 /// late. `gongji load persons --update` sends it. It has no event. Needs rule level 8.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ReportExport {
     /// The time at which the export was written.
     #[prost(message, optional, tag = "1")]
     pub written_at: ::core::option::Option<::prost_types::Timestamp>,
+    /// A hash of the file, as 32 hexadecimal digits. The report is refused if the office has reported this file
+    /// before, and a newer export since. Needs rule level 9.
+    #[prost(string, optional, tag = "2")]
+    pub digest: ::core::option::Option<::prost::alloc::string::String>,
 }
 impl ::prost::Name for ReportExport {
     const NAME: &'static str = "ReportExport";
@@ -3498,6 +3521,61 @@ impl ::prost::Name for ReportExport {
     }
     fn type_url() -> ::prost::alloc::string::String {
         "/gongji.v1.ReportExport".into()
+    }
+}
+/// Records the fingerprints of the pseudonymisation keys, so that programs can refuse another key.
+/// `gongji scheme key` computes them from the keys. It has no event. Needs rule level 9.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SetPersonKeys {
+    /// One fingerprint, or two while the key is changed. Each has 8 hexadecimal digits.
+    #[prost(string, repeated, tag = "1")]
+    pub fingerprints: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+}
+impl ::prost::Name for SetPersonKeys {
+    const NAME: &'static str = "SetPersonKeys";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.SetPersonKeys".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.SetPersonKeys".into()
+    }
+}
+/// Says that a province has entered again what a restore has lost. Until then, its gateways hold each
+/// cancellation that may concern a lost payment. It has no event. Needs rule level 9.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ReportCaughtUp {
+    /// The province, by its two digits.
+    #[prost(string, tag = "1")]
+    pub province: ::prost::alloc::string::String,
+}
+impl ::prost::Name for ReportCaughtUp {
+    const NAME: &'static str = "ReportCaughtUp";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.ReportCaughtUp".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.ReportCaughtUp".into()
+    }
+}
+/// Says that the institution's till has aid on a bill which a restore has lost. Gateways hold its cancellation
+/// until the ledger has a payment or a revision of the bill. `gongji reenter` sends it. No money moves, and it has
+/// no event. Needs rule level 9.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ReportLostBill {
+    /// The number of the bill.
+    #[prost(string, tag = "1")]
+    pub bill: ::prost::alloc::string::String,
+}
+impl ::prost::Name for ReportLostBill {
+    const NAME: &'static str = "ReportLostBill";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.ReportLostBill".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.ReportLostBill".into()
     }
 }
 /// The kinds of insurance (insutype) in the scheme.
@@ -7073,6 +7151,13 @@ pub struct ReplyHeader {
     /// something is decided.
     #[prost(message, optional, tag = "4")]
     pub ledger_time: ::core::option::Option<::prost_types::Timestamp>,
+    /// The time of the ledger's last restore. Absent if there was none. A sender that sees a new value repeats its
+    /// transactions since `lost_after`, before it sends another one.
+    #[prost(message, optional, tag = "5")]
+    pub restored_at: ::core::option::Option<::prost_types::Timestamp>,
+    /// With `restored_at`: the time of the last payment that the restore has kept.
+    #[prost(message, optional, tag = "6")]
+    pub lost_after: ::core::option::Option<::prost_types::Timestamp>,
 }
 impl ::prost::Name for ReplyHeader {
     const NAME: &'static str = "ReplyHeader";
@@ -8305,6 +8390,10 @@ pub struct FindPaymentResponse {
     /// True if the reference is the number of a bill that has revisions.
     #[prost(bool, tag = "4")]
     pub is_revised: bool,
+    /// True if a till may have aid on the bill with this number, although the ledger has no record of it: the
+    /// province is catching up after a restore, or the bill was reported as lost.
+    #[prost(bool, tag = "5")]
+    pub may_be_lost: bool,
 }
 impl ::prost::Name for FindPaymentResponse {
     const NAME: &'static str = "FindPaymentResponse";
@@ -11540,6 +11629,123 @@ impl ::prost::Name for AidPart {
         "/gongji.v1.AidPart".into()
     }
 }
+/// The request for the fingerprints of the pseudonymisation keys.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct GetPersonKeysRequest {
+    /// The consistency of the answer.
+    #[prost(message, optional, tag = "1")]
+    pub consistency: ::core::option::Option<Consistency>,
+}
+impl ::prost::Name for GetPersonKeysRequest {
+    const NAME: &'static str = "GetPersonKeysRequest";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.GetPersonKeysRequest".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.GetPersonKeysRequest".into()
+    }
+}
+/// The fingerprints of the pseudonymisation keys.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct GetPersonKeysResponse {
+    /// The origin of the answer.
+    #[prost(message, optional, tag = "1")]
+    pub header: ::core::option::Option<ReplyHeader>,
+    /// The keys.
+    #[prost(message, optional, tag = "2")]
+    pub keys: ::core::option::Option<PersonKeys>,
+}
+impl ::prost::Name for GetPersonKeysResponse {
+    const NAME: &'static str = "GetPersonKeysResponse";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.GetPersonKeysResponse".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.GetPersonKeysResponse".into()
+    }
+}
+/// The pseudonymisation keys that are in use.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct PersonKeys {
+    /// One fingerprint, or two while the key is changed. None until the national agency has recorded one.
+    #[prost(string, repeated, tag = "1")]
+    pub fingerprints: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// False below rule level 9, at which the ledger cannot record them.
+    #[prost(bool, tag = "2")]
+    pub is_required: bool,
+}
+impl ::prost::Name for PersonKeys {
+    const NAME: &'static str = "PersonKeys";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.PersonKeys".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.PersonKeys".into()
+    }
+}
+/// The request for the last restore.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct GetRestoreRequest {
+    /// The consistency of the answer.
+    #[prost(message, optional, tag = "1")]
+    pub consistency: ::core::option::Option<Consistency>,
+}
+impl ::prost::Name for GetRestoreRequest {
+    const NAME: &'static str = "GetRestoreRequest";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.GetRestoreRequest".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.GetRestoreRequest".into()
+    }
+}
+/// The last restore.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct GetRestoreResponse {
+    /// The origin of the answer.
+    #[prost(message, optional, tag = "1")]
+    pub header: ::core::option::Option<ReplyHeader>,
+    /// Absent if the ledger was never restored.
+    #[prost(message, optional, tag = "2")]
+    pub restore: ::core::option::Option<Restore>,
+}
+impl ::prost::Name for GetRestoreResponse {
+    const NAME: &'static str = "GetRestoreResponse";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.GetRestoreResponse".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.GetRestoreResponse".into()
+    }
+}
+/// A restore of the ledger from a backup, or from the nodes that were left.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Restore {
+    /// Its time, by the clock of the machine that has done it.
+    #[prost(message, optional, tag = "1")]
+    pub restored_at: ::core::option::Option<::prost_types::Timestamp>,
+    /// The time of the last payment that it has kept, or the beginning of 1970. Only later ones can be lost.
+    #[prost(message, optional, tag = "2")]
+    pub lost_after: ::core::option::Option<::prost_types::Timestamp>,
+    /// The provinces that have not reported that they have caught up, by their two digits.
+    #[prost(string, repeated, tag = "3")]
+    pub catching_up: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+}
+impl ::prost::Name for Restore {
+    const NAME: &'static str = "Restore";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.Restore".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.Restore".into()
+    }
+}
 /// The kind of an entry with a reference.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]
@@ -13281,6 +13487,56 @@ pub mod query_client {
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "ListAid"));
             self.inner.unary(req, path, codec).await
         }
+        /// The fingerprints of the pseudonymisation keys. A program that holds another key must not use it.
+        pub async fn get_person_keys(
+            &mut self,
+            request: impl tonic::IntoRequest<super::GetPersonKeysRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::GetPersonKeysResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::counted::Counted::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/GetPersonKeys",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "GetPersonKeys"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// The last restore of the ledger, and the provinces that are still catching up.
+        pub async fn get_restore(
+            &mut self,
+            request: impl tonic::IntoRequest<super::GetRestoreRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::GetRestoreResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::counted::Counted::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/GetRestore",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "GetRestore"));
+            self.inner.unary(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -13737,6 +13993,26 @@ pub mod query_server {
             request: tonic::Request<super::ListAidRequest>,
         ) -> std::result::Result<
             tonic::Response<super::ListAidResponse>,
+            tonic::Status,
+        > {
+            Err(tonic::Status::unimplemented("Not yet implemented"))
+        }
+        /// The fingerprints of the pseudonymisation keys. A program that holds another key must not use it.
+        async fn get_person_keys(
+            &self,
+            request: tonic::Request<super::GetPersonKeysRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::GetPersonKeysResponse>,
+            tonic::Status,
+        > {
+            Err(tonic::Status::unimplemented("Not yet implemented"))
+        }
+        /// The last restore of the ledger, and the provinces that are still catching up.
+        async fn get_restore(
+            &self,
+            request: tonic::Request<super::GetRestoreRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::GetRestoreResponse>,
             tonic::Status,
         > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
@@ -15668,6 +15944,94 @@ pub mod query_server {
                     };
                     Box::pin(fut)
                 }
+                "/gongji.v1.Query/GetPersonKeys" => {
+                    #[allow(non_camel_case_types)]
+                    struct GetPersonKeysSvc<T: Query>(pub Arc<T>);
+                    impl<
+                        T: Query,
+                    > tonic::server::UnaryService<super::GetPersonKeysRequest>
+                    for GetPersonKeysSvc<T> {
+                        type Response = super::GetPersonKeysResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::GetPersonKeysRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Query>::get_person_keys(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = GetPersonKeysSvc(inner);
+                        let codec = crate::counted::Counted::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/gongji.v1.Query/GetRestore" => {
+                    #[allow(non_camel_case_types)]
+                    struct GetRestoreSvc<T: Query>(pub Arc<T>);
+                    impl<T: Query> tonic::server::UnaryService<super::GetRestoreRequest>
+                    for GetRestoreSvc<T> {
+                        type Response = super::GetRestoreResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::GetRestoreRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Query>::get_restore(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = GetRestoreSvc(inner);
+                        let codec = crate::counted::Counted::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
                 _ => {
                     Box::pin(async move {
                         let mut response = http::Response::new(
@@ -17375,7 +17739,7 @@ pub struct InitRequest {
     /// The voters. The node that is asked must be one of them.
     #[prost(message, repeated, tag = "3")]
     pub voters: ::prost::alloc::vec::Vec<Member>,
-    /// The first policy. If absent, the usual one.
+    /// The first policy. If absent, that of October 2026.
     #[prost(message, optional, tag = "5")]
     pub policy: ::core::option::Option<Policy>,
 }
@@ -17471,9 +17835,12 @@ pub struct StatusResponse {
     /// The settings of the autopilot. Absent while it is off.
     #[prost(message, optional, tag = "13")]
     pub autopilot: ::core::option::Option<Autopilot>,
-    /// True if the ledger has no other policy than the outdated one with which it has begun.
+    /// True if the ledger lacks the fingerprint of the pseudonymisation key, or has only the policy of January 2026.
     #[prost(bool, tag = "14")]
     pub scheme_not_started: bool,
+    /// The provinces that are catching up after a restore, by their two digits.
+    #[prost(string, repeated, tag = "15")]
+    pub catching_up: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
 impl ::prost::Name for StatusResponse {
     const NAME: &'static str = "StatusResponse";

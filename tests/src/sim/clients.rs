@@ -205,6 +205,7 @@ impl SimClients {
             // The autopilot is refused under the first rules, which all other seeds keep.
             let newest = v1::ActivateRules { level: ledger::level::LATEST.into() };
             self.submit_all(rng, vec![(client::Caller::National, Call::ActivateRules(newest))]).await;
+            self.submit_all(rng, super::workload::keep_in_ledger()).await;
         }
     }
 

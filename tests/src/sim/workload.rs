@@ -129,3 +129,9 @@ impl Workload {
         }
     }
 }
+
+/// Lets the ledger keep all accounts, once the newest rules demand a choice.
+pub fn keep_in_ledger() -> Vec<Request> {
+    let provinces: std::collections::BTreeSet<&str> = AREAS.iter().map(|area| &area[..2]).collect();
+    provinces.into_iter().map(workload::keep_in_ledger).collect()
+}

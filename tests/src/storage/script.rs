@@ -44,22 +44,20 @@ impl Script {
         let mut steps = vec![step(None, Vec::new(), &reference)];
         for index in 1..=entries {
             let stamp = Stamp(START_TIME_MS + index * 1_000);
-            let requests: Vec<v1::Transaction> =
-                match index {
-                    1 => {
-                        let genesis = workload.begin(&Policy::PILOT_2024, CLUSTER_ID, stamp, stamp);
-                        genesis.into_iter().map(|request| workload.transaction(stamp, request)).collect()
-                    }
-                    // The newest rule level changes the format of the state from here on.
-                    _ if index == entries / 2 => {
-                        let level = v1::ActivateRules { level: ledger::level::LATEST.into() };
-                        vec![workload.transaction(
-                            stamp,
-                            (Caller::National, v1::transaction::Call::ActivateRules(level)),
-                        )]
-                    }
-                    _ => (0..rng.random_range(1..12)).map(|_| workload.next(stamp)).collect(),
-                };
+            let requests: Vec<v1::Transaction> = match index {
+                1 => {
+                    let genesis = workload.begin(&Policy::PILOT_2024, CLUSTER_ID, stamp, stamp);
+                    genesis.into_iter().map(|request| workload.transaction(stamp, request)).collect()
+                }
+                // The newest rule level changes the format of the state from here on.
+                _ if index == entries / 2 => {
+                    let level = v1::ActivateRules { level: ledger::level::LATEST.into() };
+                    let activation = (Caller::National, v1::transaction::Call::ActivateRules(level));
+                    let requests = [activation].into_iter().chain(crate::sim::workload::keep_in_ledger());
+                    requests.map(|request| workload.transaction(stamp, request)).collect()
+                }
+                _ => (0..rng.random_range(1..12)).map(|_| workload.next(stamp)).collect(),
+            };
             if index > 1 && index != entries / 2 && rng.random_range(0..8) == 0 {
                 steps.push(step(None, Vec::new(), &reference));
                 continue;

@@ -262,7 +262,7 @@ mod tests {
         let reconciliation = Reconciliation {
             name: "H41010000001".into(),
             period: "2026-10-03".into(),
-            header: v1::ReplyHeader { index: 1_311, age_ms: 0, node: 41_000_001, ledger_time: None },
+            header: v1::ReplyHeader { index: 1_311, age_ms: 0, node: 41_000_001, ..Default::default() },
             is_over: true,
             totals: vec![total(false, 3, "104.37"), total(true, 1, "-8.61")],
             compared: Some(comparison.finish()),

@@ -505,3 +505,21 @@ impl Verb for pb::ReportExport {
         PbCall::ReportExport(self)
     }
 }
+
+impl Verb for pb::SetPersonKeys {
+    fn into_call(self) -> PbCall {
+        PbCall::SetPersonKeys(self)
+    }
+}
+
+impl Verb for pb::ReportCaughtUp {
+    fn into_call(self) -> PbCall {
+        PbCall::ReportCaughtUp(self)
+    }
+}
+
+impl Verb for pb::ReportLostBill {
+    fn into_call(self) -> PbCall {
+        PbCall::ReportLostBill(self)
+    }
+}

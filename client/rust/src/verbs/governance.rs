@@ -69,6 +69,16 @@ impl Client {
         Call::new(self, pb::ActivateRules { level: level.into() })
     }
 
+    /// Records the fingerprints of the pseudonymisation keys: one, or two while the key is changed.
+    pub fn set_person_keys(&self, fingerprints: Vec<String>) -> Call<pb::SetPersonKeys> {
+        Call::new(self, pb::SetPersonKeys { fingerprints })
+    }
+
+    /// Says that a province has entered again what a restore has lost.
+    pub fn report_caught_up(&self, province: impl Into<String>) -> Call<pb::ReportCaughtUp> {
+        Call::new(self, pb::ReportCaughtUp { province: province.into() })
+    }
+
     /// Sets an area's tariff for a premium of a year, from a date on. Any amount is allowed, unless
     /// you use [`Call::exactly`] or [`Call::not_offered`].
     pub fn set_tariff(

@@ -77,6 +77,11 @@ impl Client {
     pub fn reverse_payment(&self, reference: impl Into<String>) -> Call<pb::ReversePayment> {
         Call::new(self, pb::ReversePayment { reference: reference.into() })
     }
+
+    /// Says that the till has aid on a bill which a restore has lost. No money moves.
+    pub fn report_lost_bill(&self, bill: impl Into<String>) -> Call<pb::ReportLostBill> {
+        Call::new(self, pb::ReportLostBill { bill: bill.into() })
+    }
 }
 
 /// Options of a settlement and of a spending hold. `payment` has more.

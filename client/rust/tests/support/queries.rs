@@ -19,7 +19,8 @@ impl Query for FakeNode {
         match self.reaction() {
             Some(Reaction::Fail(status)) => Err(status),
             _ => {
-                let header = pb::ReplyHeader { index: 1311, age_ms: 20, node: 32_000_001, ledger_time: None };
+                let header =
+                    pb::ReplyHeader { index: 1311, age_ms: 20, node: 32_000_001, ..Default::default() };
                 let person = pb::Person { person: request.person, ..pb::Person::default() };
                 Ok(Response::new(pb::GetPersonResponse { header: Some(header), person: Some(person) }))
             }
@@ -70,7 +71,7 @@ impl Query for FakeNode {
             ..Default::default()
         };
         let last = pb::ReconcileResponse {
-            header: Some(pb::ReplyHeader { index: 1311, age_ms: 0, node: 32_000_001, ledger_time: None }),
+            header: Some(pb::ReplyHeader { index: 1311, age_ms: 0, node: 32_000_001, ..Default::default() }),
             rows: (3..=3).filter(|_| rows_wanted).map(row).collect(),
             totals: vec![pb::ReconcileTotal { count: 3, ..Default::default() }],
             last: true,

@@ -6,7 +6,8 @@
 use super::{RuleResult, Verb, done};
 use crate::command::Caller;
 use crate::decision::Event;
-use crate::state::State;
+use crate::level;
+use crate::state::{Activation, State};
 use serde::{Deserialize, Serialize};
 
 /// Puts a rule level into force. This has no effect if it is in force already, or a higher one.
@@ -22,6 +23,9 @@ impl Verb for ActivateRules {
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
+        if self.level > state.rule_level() && self.level >= level::ACTIVATIONS {
+            state.activations.set(self.level, Activation { index: state.position.index, at: state.now });
+        }
         let ledger = state.ledger_mut();
         ledger.rule_level = ledger.rule_level.max(self.level);
         done(Event::RulesActivated { level: ledger.rule_level })

@@ -52,6 +52,7 @@ pub(super) fn credit(
     let account = state.persons[person].account.as_ref().ok_or(Refusal::AccountMissing)?;
     ensure_none(&[reference.and_then(|reference| booking::why_reference_used(state, person, reference))])?;
     ensure(!state.is_outside(person), Refusal::AccountOutside)?;
+    ensure(!state.lacks_keeping(account.area.province()), Refusal::KeepingNotChosen)?;
     let credited = account.credited.checked_add(amount).ok_or(Refusal::AmountOverflow)?;
     let in_transit = transfer::in_transit(state, person);
 

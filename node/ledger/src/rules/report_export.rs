@@ -3,6 +3,7 @@
 use super::{RuleResult, Verb, ensure, is_agency};
 use crate::command::Caller;
 use crate::decision::{Events, Refusal};
+use crate::id::FileDigest;
 use crate::level;
 use crate::stamp::{HOUR_MS, Stamp};
 use crate::state::State;
@@ -17,6 +18,9 @@ const SAME_DAY_MS: u64 = 20 * HOUR_MS;
 pub struct ReportExport {
     /// The time at which the file was written. One in the future counts as now.
     pub written_at: Stamp,
+    /// The digest of the file, by which a copy with a new time is recognised.
+    #[serde(with = "crate::codec::later")]
+    pub digest: Option<FileDigest>,
 }
 
 impl Verb for ReportExport {
@@ -25,7 +29,7 @@ impl Verb for ReportExport {
     }
 
     fn level(&self) -> u16 {
-        level::EXPORT_REPORTS
+        if self.digest.is_some() { level::EXPORT_DIGESTS } else { level::EXPORT_REPORTS }
     }
 
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
@@ -42,10 +46,17 @@ impl Verb for ReportExport {
             _ => own,
         };
         ensure(Some(self.written_at.plus_ms(SAME_DAY_MS)) >= newest, Refusal::EffectiveInPast)?;
+        let known = self.digest.and_then(|digest| state.export_files.get((*caller, digest)));
+        ensure(known.is_none_or(|known| Some(*known) >= newest), Refusal::ExportReplaced)?;
 
         // From here on the report must succeed.
         let written_at = self.written_at.min(state.now);
         state.exports.set(*caller, own.map_or(written_at, |own| own.max(written_at)));
+        if let Some(digest) = self.digest {
+            state
+                .export_files
+                .set((*caller, digest), newest.map_or(written_at, |newest| newest.max(written_at)));
+        }
         Ok(Events::new())
     }
 }

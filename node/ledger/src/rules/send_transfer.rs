@@ -30,6 +30,7 @@ impl Verb for SendTransfer {
         let case = transfer::require_in_state(state, self.case, &[CaseState::Accepted])?;
         let person = state.cases[case].person;
         ensure(state.persons[person].releasing.is_none(), Refusal::ReleaseUnderWay)?;
+        ensure(!state.lacks_keeping(state.cases[case].to.province()), Refusal::KeepingNotChosen)?;
         ensure_money_may_leave(state, person)?;
         retention::ensure_none_retained(state, person)?;
 

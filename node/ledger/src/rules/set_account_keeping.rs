@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 pub struct SetAccountKeeping {
     /// The province.
     pub province: Province,
-    /// This applies from this moment, which is not in the past.
+    /// This applies from this moment, which is not in the past. A first choice with an earlier one applies at once.
     pub effective: Stamp,
     /// True if the province keeps the accounts in its own book.
     pub outside: bool,
@@ -37,12 +37,20 @@ impl Verb for SetAccountKeeping {
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
-        let &SetAccountKeeping { province, effective, outside, application_seconds } = self;
+        let &SetAccountKeeping { province, effective, outside, .. } = self;
+        let is_first_choice = state.lacks_keeping(province);
+        let effective = if is_first_choice { effective.max(state.now) } else { effective };
         ensure(effective >= state.now, Refusal::EffectiveInPast)?;
-        let application_seconds = application_seconds.unwrap_or(Keeping::default().application_seconds);
+        let application_seconds = self.application_seconds.unwrap_or(Keeping::default().application_seconds);
         ensure((1..=MAX_APPLICATION_SECONDS).contains(&application_seconds), Refusal::PolicyOutOfRange)?;
         let record = state.provinces.get(province).ok_or(Refusal::ProvinceUnknown)?;
         ensure(record.keeping.iter().flatten().count() < MAX_POLICIES, Refusal::PoliciesFull)?;
+        // In the API, `false` looks like a field that was left out by a sender who meant only the seconds.
+        let before = record.keeping_at(effective);
+        let chooses_ledger = !outside && (before.outside || is_first_choice);
+        let changes_seconds = self.application_seconds.is_some_and(|new| new != before.application_seconds);
+        let is_slip = state.rule_level() >= level::KEEPING_IS_CHOSEN && chooses_ledger && changes_seconds;
+        ensure(!is_slip, Refusal::KeepingNotChosen)?;
 
         // From here on the setting must succeed.
         let keeping = Keeping { outside, application_seconds, set: state.position };

@@ -63,6 +63,10 @@ pub(super) const TABLE_SPECS: &[TableSpec] = &[
     table(45, level::RESTRICTIONS, &Field(|s| &s.restrictions, |s| &mut s.restrictions)),
     table(46, level::BILL_REVISIONS, &Field(|s| &s.revisions, |s| &mut s.revisions)),
     table(47, level::EXPORT_REPORTS, &Field(|s| &s.exports, |s| &mut s.exports)),
+    table(48, level::EXPORT_DIGESTS, &Field(|s| &s.export_files, |s| &mut s.export_files)),
+    table(49, level::ACTIVATIONS, &Field(|s| &s.activations, |s| &mut s.activations)),
+    table(50, level::PERSON_KEYS, &Field(|s| &s.person_keys, |s| &mut s.person_keys)),
+    table(51, level::CATCH_UP, &Field(|s| &s.lost_bills, |s| &mut s.lost_bills)),
 ];
 
 // The numbers of the tables whose records are in indexes.

@@ -5,6 +5,7 @@ use super::{PersonNo, PersonRecord, State, Suspension};
 use crate::codec;
 use crate::command::{AreaTerms, InstitutionKind, Keeping, KinshipScope, ProvinceTerms, Tariff};
 use crate::id::{Area, Institution, Position, Province};
+use crate::level;
 use crate::stamp::{Day, Month, Stamp};
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -39,6 +40,20 @@ impl State {
     /// The terms of a province that are in force.
     pub(crate) fn province_terms(&self, province: Province) -> ProvinceTerms {
         self.provinces.get(province).map(|record| record.terms_at(self.now)).unwrap_or_default()
+    }
+
+    /// The activation that has put a rule level into force. Only those from [`level::ACTIVATIONS`] on are known.
+    pub(crate) fn activation_of(&self, level: u16) -> Option<Activation> {
+        self.activations.iter().find(|(activated, _)| **activated >= level).map(|(_, activation)| *activation)
+    }
+
+    /// True if a province has yet to choose who keeps its accounts (rule `outside-choice`).
+    pub(crate) fn lacks_keeping(&self, province: Province) -> bool {
+        self.rule_level() >= level::KEEPING_IS_CHOSEN
+            && self
+                .provinces
+                .get(province)
+                .is_none_or(|record| record.changeovers().all(|from| from > self.now))
     }
 
     /// True if the accounts of an area are kept outside the ledger at this moment (rule `outside-changeover`).
@@ -104,6 +119,15 @@ pub struct LedgerRecord {
     pub rule_level: u16,
 }
 
+/// The moment at which a rule level was put into force.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Activation {
+    /// The log index.
+    pub index: u64,
+    /// Ledger time.
+    pub at: Stamp,
+}
+
 /// Facts that are needed after ledger time was set back.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PastRecord {
@@ -129,6 +153,9 @@ pub struct ProvinceRecord {
     /// The progress of the ticks that end its direct aid after a changeover, once they have begun.
     #[serde(with = "codec::later")]
     pub direct_sweep: Option<DirectSweep>,
+    /// The position of its last report that it has caught up after a restore.
+    #[serde(with = "codec::later")]
+    pub caught_up: Option<Position>,
 }
 
 /// The progress of the search for a province's direct aid (rule `outside-direct-aid`).

@@ -472,3 +472,11 @@ impl fmt::Debug for RequestId {
         Ok(())
     }
 }
+
+/// A short hash of a pseudonymisation key, which tells nothing else of the key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct KeyFingerprint(pub u32);
+
+/// A hash of the content of a file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct FileDigest(pub u128);

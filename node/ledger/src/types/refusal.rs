@@ -77,6 +77,8 @@ refusals! {
     EffectiveInPast = 303,
     /// A day that must have come is in the future.
     DateInFuture = 314,
+    /// The office has loaded this file before, and a newer export since.
+    ExportReplaced = 317,
     /// An opening ends before it starts.
     PeriodEmpty = 304,
     /// A parameter of the policy is out of range.
@@ -184,6 +186,8 @@ refusals! {
     AccountOutside = 431,
     /// The ledger keeps the account, so no quota is funded from outside.
     AccountInside = 432,
+    /// The province has not chosen who keeps its accounts.
+    KeepingNotChosen = 442,
     /// The account or the total of the quota would exceed the largest amount.
     AmountOverflow = 405,
     /// The person's insurance does not allow a payout for this reason.

@@ -119,7 +119,7 @@ impl<'a> History<'a> {
                 province: world::province(area),
                 effective: Stamp(self.sender.stamp),
                 outside: pick < 100,
-                application_seconds: Some(86_400),
+                application_seconds: (pick < 100).then_some(86_400),
             };
             let keeping = self.sender.new_transaction(Caller::National, keeping.into());
             self.apply(&[keeping]);

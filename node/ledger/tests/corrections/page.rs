@@ -119,7 +119,9 @@ pub fn verbs_of_agencies() -> BTreeSet<String> {
     let rows = table_rows(table).filter(|cells| cells.iter().skip(1).take(3).any(|cell| !cell.is_empty()));
     // Programs send these, and the next one replaces a wrong one.
     rows.flat_map(|cells| verbs(cells[0]))
-        .filter(|verb| !["revise_bill", "report_export"].contains(&&**verb))
+        .filter(|verb| {
+            !["revise_bill", "report_export", "set_person_keys", "report_caught_up"].contains(&&**verb)
+        })
         .collect()
 }
 

@@ -74,7 +74,11 @@ pub fn observe(facts: &mut Facts, state: &State, wanted: &State) {
             let dates = dates(&record.scopes).chain(dates(&record.terms)).chain(dates(keeping));
             let value_at = |at| {
                 let keeping = record.keeping_at(at);
-                (record.scope_at(at), record.terms_at(at), keeping.outside, keeping.application_seconds)
+                (
+                    record.scope_at(at),
+                    record.terms_at(at),
+                    keeping.outside.then_some(keeping.application_seconds),
+                )
             };
             facts.put("setting", &format!("{province:?}"), timeline(state, dates, value_at));
         }
@@ -129,7 +133,7 @@ pub fn correct(caller: Caller, mistake: &Call, wanted: &State, ledger: &mut Ledg
         Call::SetAccountKeeping(SetAccountKeeping { province, effective, .. }) => {
             let effective = effective.max(now);
             let keeping = wanted.provinces.get(province).expect("a province").keeping_at(effective);
-            let application_seconds = Some(keeping.application_seconds);
+            let application_seconds = keeping.outside.then_some(keeping.application_seconds);
             SetAccountKeeping { province, effective, outside: keeping.outside, application_seconds }.into()
         }
         Call::SetAreaOpen(SetAreaOpen { area, from, .. }) if !is_merged(wanted, area) => {

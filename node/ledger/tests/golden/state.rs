@@ -309,6 +309,10 @@ fn senders(state: &mut State) {
     };
     state.restrictions.set((), restrictions);
     state.exports.set(ledger::Caller::Province(ledger::Province::new(32).expect("a province")), AT);
+    state.export_files.set((ledger::Caller::Agency(area(320_500)), ledger::id::FileDigest(904)), AT);
+    state.activations.set(9, ledger::state::Activation { index: 905, at: AT });
+    state.person_keys.set((), vec![ledger::id::KeyFingerprint(906)]);
+    state.lost_bills.add((hospital(), Reference::new("S-1").expect("a name")), AT);
     let name = SenderKey::Name(Reference::new("gateway/41").expect("a name"));
     let key = state.sender_keys.add(name, SenderKeyRecord { latest });
     let links = [Some(SenderLink { key, previous: None }), None, None, None];

@@ -140,6 +140,7 @@ impl Model {
                 scopes: by_date(self.provinces.get(&province)?),
                 terms,
                 keeping,
+                caught_up: self.caught_up.get(&province).copied(),
                 direct_sweep,
             })
         });
@@ -181,6 +182,10 @@ impl Model {
             Some(ledger::state::RevisionRecord { revision: last.revision, amount: last.amount, payment })
         });
         same!(exports, self.exports.len(), |office| self.exports.get(&office).copied());
+        same!(export_files, self.export_files.len(), |file| self.export_files.get(&file).copied());
+        same!(activations, self.activations.len(), |level| self.activations.get(&level).copied());
+        same!(person_keys, self.person_keys.iter().count(), |()| self.person_keys.clone());
+        same!(lost_bills, self.lost_bills.len(), |bill| self.lost_bills.get(&bill).copied());
         same!(portability, self.portability.len(), |at| self.expected_portability(state, at));
         same_on_shelf!(premiums, self.premiums.len(), |(person, premium, year)| {
             let payment = self.premiums.get(&(state.persons.key(person), premium, year))?;

@@ -27,9 +27,21 @@ pub struct Booking {
 impl Model {
     pub(super) fn set_keeping(&mut self, set: Position, params: &SetAccountKeeping) -> RuleResult {
         let &SetAccountKeeping { province, effective, outside, application_seconds } = params;
+        let is_open = self.has_not_chosen(province);
+        let effective = if is_open && effective < self.now { self.now } else { effective };
+        let before = self.account_keeping.get(&province).and_then(|versions| in_force(versions, effective));
+        let seconds_before =
+            before.map_or(DEFAULT_APPLICATION_SECONDS, |keeping| keeping.application_seconds);
+        let switches_by_the_way = !outside
+            && (is_open || before.is_some_and(|keeping| keeping.outside))
+            && application_seconds.unwrap_or(seconds_before) != seconds_before;
         let application_seconds = application_seconds.unwrap_or(DEFAULT_APPLICATION_SECONDS);
         let mut reasons = Reasons::new();
         reasons.add_if(effective < self.now, Refusal::EffectiveInPast);
+        reasons.add_if(
+            self.rule_level >= level::KEEPING_IS_CHOSEN && switches_by_the_way,
+            Refusal::KeepingNotChosen,
+        );
         reasons.add_if(
             application_seconds == 0 || application_seconds > MAX_APPLICATION_SECONDS,
             Refusal::PolicyOutOfRange,
@@ -45,6 +57,12 @@ impl Model {
             .or_default()
             .push((effective, Keeping { outside, application_seconds, set }));
         Ok(vec![Event::AccountKeepingSet { province, effective, outside }])
+    }
+
+    /// True if the province must choose who keeps its accounts before they get money.
+    pub(super) fn has_not_chosen(&self, province: ledger::Province) -> bool {
+        let chosen = self.account_keeping.get(&province).and_then(|versions| in_force(versions, self.now));
+        self.rule_level >= level::KEEPING_IS_CHOSEN && chosen.is_none()
     }
 
     /// The terms of the area's province, if it keeps its accounts outside now.

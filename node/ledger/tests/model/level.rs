@@ -57,3 +57,6 @@ pub const INSURANCE_ORDER: u16 = 8;
 pub const ONLY_KEEPERS_GIVE: u16 = 8;
 pub const MERGERS_KEEP_OFFICES: u16 = 8;
 pub const UNCOVERED_RECALLS: u16 = 8;
+
+pub const ACTIVATIONS: u16 = 9;
+pub const KEEPING_IS_CHOSEN: u16 = 9;

@@ -34,6 +34,7 @@ mod records;
 mod refunds;
 mod registers;
 mod relations;
+mod reports;
 mod retention;
 mod revisions;
 mod rights;
@@ -217,6 +218,11 @@ pub struct Model {
     pub revisions:
         BTreeMap<(ledger::state::Issuer, Reference), (ledger::rules::ReviseBill, Option<PaymentId>)>,
     pub exports: BTreeMap<Caller, Stamp>,
+    pub export_files: BTreeMap<(Caller, ledger::id::FileDigest), Stamp>,
+    pub activations: BTreeMap<u16, ledger::state::Activation>,
+    pub person_keys: Option<Vec<ledger::id::KeyFingerprint>>,
+    pub caught_up: BTreeMap<Province, Position>,
+    pub lost_bills: BTreeMap<(ledger::Institution, ledger::Reference), Stamp>,
     pub cases: BTreeMap<CaseId, CaseRecord>,
     pub portability: BTreeMap<Position, PortabilityRecord>,
     pub periods: BTreeMap<Month, PeriodRecord>,
@@ -276,6 +282,11 @@ impl Model {
             billed: BTreeMap::new(),
             revisions: BTreeMap::new(),
             exports: BTreeMap::new(),
+            export_files: BTreeMap::new(),
+            activations: BTreeMap::new(),
+            person_keys: None,
+            caught_up: BTreeMap::new(),
+            lost_bills: BTreeMap::new(),
             cases: BTreeMap::new(),
             portability: BTreeMap::new(),
             periods: BTreeMap::new(),

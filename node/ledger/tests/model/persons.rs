@@ -26,6 +26,8 @@ impl Model {
             Refusal::ReferenceUsed,
         );
         reasons.add_if(self.is_outside(person), Refusal::AccountOutside);
+        let is_open = insured.account.is_some_and(|area| self.has_not_chosen(area.province()));
+        reasons.add_if(is_open, Refusal::KeepingNotChosen);
         reasons.add_if(amount > self.pocket(Pocket::Income(person)), Refusal::AmountOverflow);
         reasons.check()?;
         self.move_money(amount, Pocket::Income(person), self.credit_pocket(person));

@@ -66,6 +66,7 @@ pub(super) fn kind_may_send(caller: &Caller, call: &Call) -> bool {
         | Call::ClosePeriod(_)
         | Call::AdjustPrepayment(_)
         | Call::ActivateRules(_)
+        | Call::SetPersonKeys(_)
         | Call::SetTimeBack(SetTimeBack) => *caller == Caller::National,
         Call::RegisterInstitution(RegisterInstitution { institution, area, .. })
         | Call::MoveInstitution(MoveInstitution { institution, area, .. }) => {
@@ -87,6 +88,7 @@ pub(super) fn kind_may_send(caller: &Caller, call: &Call) -> bool {
             [Caller::National, Caller::Province(area.province())].contains(caller)
         }
         Call::SetProvinceTerms(SetProvinceTerms { province, .. })
+        | Call::ReportCaughtUp(ReportCaughtUp { province })
         | Call::SetAccountKeeping(SetAccountKeeping { province, .. }) => {
             [Caller::National, Caller::Province(*province)].contains(caller)
         }
@@ -121,6 +123,7 @@ pub(super) fn kind_may_send(caller: &Caller, call: &Call) -> bool {
         Call::ApplyTransfer(ApplyTransfer { person, .. }) => {
             is_agency(caller) || *caller == Caller::Person(*person)
         }
+        Call::ReportLostBill(_) => is_institution,
         Call::AbandonTransfer(_) => is_agency(caller) || is_person,
         Call::Suspend(_) | Call::LiftSuspension(_) => {
             matches!(caller, Caller::National | Caller::Province(_))

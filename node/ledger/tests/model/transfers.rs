@@ -124,6 +124,7 @@ impl Model {
             Refusal::PersonSuspended,
         );
         reasons.add_if(self.must_stay(record.person), Refusal::MoneyRetained);
+        reasons.add_if(self.has_not_chosen(record.to.province()), Refusal::KeepingNotChosen);
         reasons.check()?;
         let mut events = self.return_to_province(at, record.person);
         let amount = self.move_all(Pocket::Available(record.person), Pocket::Transit(case));

@@ -3,7 +3,7 @@
 use super::rights::{is_agency, is_counter_verb, kind_may_send};
 use super::{Model, RuleResult, level};
 use ledger::rules::*;
-use ledger::stamp::{Month, Stamp};
+use ledger::stamp::Month;
 use ledger::{Area, Call, Caller, Event, Fen, Position, RefundId, Refusal, Transaction};
 
 /// A clearing line.
@@ -176,28 +176,17 @@ impl Model {
                 self.restrictions.push((at.index, self.now, params.clone()));
                 Ok(Vec::new())
             }
-            Call::ReportExport(ReportExport { written_at }) => match caller {
-                Caller::Agency(area) if !self.areas.contains_key(area) => Err(Refusal::AreaUnknown),
-                Caller::Province(code) if !self.provinces.contains_key(code) => Err(Refusal::ProvinceUnknown),
-                _ => {
-                    let last =
-                        |office: &Caller| self.exports.get(office).map_or(0, |last| last.0.min(self.now.0));
-                    let known = last(caller);
-                    let wider = if let Caller::Agency(area) = caller {
-                        last(&Caller::Province(area.province()))
-                    } else {
-                        0
-                    };
-                    if known.max(wider).saturating_sub(written_at.0) > 20 * 3_600_000 {
-                        return Err(Refusal::EffectiveInPast);
-                    }
-                    self.exports.insert(*caller, Stamp(written_at.0.clamp(known, self.now.0)));
-                    Ok(Vec::new())
-                }
-            },
+            Call::ReportExport(params) => self.report_export(caller, &params),
+            Call::SetPersonKeys(params) => self.set_person_keys(&params),
+            Call::ReportCaughtUp(params) => self.report_caught_up(at, &params),
+            Call::ReportLostBill(params) => self.report_lost_bill(caller, &params),
             Call::Tick(Tick) => Ok(self.tick()),
             Call::SetTimeBack(SetTimeBack) => self.set_time_back(at),
             Call::ActivateRules(ActivateRules { level }) => {
+                if level >= level::ACTIVATIONS.max(self.rule_level + 1) {
+                    self.activations
+                        .insert(level, ledger::state::Activation { index: at.index, at: self.now });
+                }
                 self.rule_level = self.rule_level.max(level);
                 Ok(vec![Event::RulesActivated { level: self.rule_level }])
             }

@@ -99,6 +99,7 @@ impl Source for Picks<'_> {
             }
             ("u64", "med_type") => u64::from(MedType::OUTPATIENT).into(),
             ("u64" | "Sum", _) => amount(pick).get().into(),
+            ("FileDigest", _) => (pick % 4 / 2).into(),
             ("u16", "year") => 2026,
             _ => pick.into(),
         })
@@ -122,7 +123,8 @@ impl Source for Picks<'_> {
         usize::from(self.pick() % 3)
     }
 
-    fn has(&mut self, _: &str) -> bool {
+    fn has(&mut self, field: &str) -> bool {
         self.pick().is_multiple_of(2)
+            && (field != "digest" || self.model.rule_level >= ledger::level::EXPORT_DIGESTS)
     }
 }

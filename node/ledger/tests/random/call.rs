@@ -32,6 +32,11 @@ impl Sender {
         let plan = &plan;
         match plan.verb {
             // Like a second genesis, it changes nothing that a rule reads. In that place, the kept seeds still meet their cases.
+            Verb::Genesis if model.rule_level >= ledger::level::CATCH_UP && plan.picks[1] < 200 => {
+                let reports =
+                    [Verb::SetPersonKeys, Verb::ReportCaughtUp, Verb::ReportLostBill, Verb::ReportExport];
+                self.by_fields(model, &RequestPlan { verb: reports[usize::from(plan.picks[1]) % 4], ..*plan })
+            }
             Verb::Genesis
                 if model.rule_level >= ledger::level::RESTRICTIONS && plan.picks[0].is_multiple_of(2) =>
             {
@@ -120,6 +125,9 @@ impl Sender {
             | Verb::RegisterArea
             | Verb::SetRestrictions
             | Verb::ReportExport
+            | Verb::SetPersonKeys
+            | Verb::ReportCaughtUp
+            | Verb::ReportLostBill
             | Verb::Plain => self.by_fields(model, plan),
             Verb::Tick => (Caller::Node, Call::Tick(Tick)),
             Verb::SetTimeBack => (Caller::National, Call::SetTimeBack(SetTimeBack)),

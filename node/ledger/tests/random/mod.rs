@@ -142,6 +142,9 @@ verbs! {
     0 SetRestrictions,
     24 ReviseBill,
     0 ReportExport,
+    0 SetPersonKeys,
+    0 ReportCaughtUp,
+    0 ReportLostBill,
 }
 
 /// The start of a history.

@@ -242,7 +242,8 @@ pub fn prelude(now: Stamp, first_policy: u8, index: u64) -> Vec<(Caller, Call)> 
                     ..128 => 5,
                     128..160 => 6,
                     160..176 => 7,
-                    176.. => 8,
+                    176..208 => 8,
+                    208.. => 9,
                 },
             }
             .into(),

@@ -216,6 +216,7 @@ fn commands() -> Vec<(String, Roles)> {
         (of("debit-account", "reason=correction reference=F"), KEEPER),
         (of("set-coverage", ""), KEEPER),
         ("set-account-keeping province=32".into(), &[("32", ITS_OWN)]),
+        ("report-caught-up province=32".into(), &[("32", ITS_OWN)]),
         ("fund-application application=A reference=F".into(), DONORS_AGENCY),
         ("decline-application application=A".into(), DONORS_AGENCY),
         ("fund-quota relation=R amount=1 reference=F".into(), DONORS_AGENCY),

@@ -326,4 +326,20 @@ impl pb::query_server::Query for QueryService {
         let call = QueryCall::new(&self.shared, Viewer::of(&asked)?);
         answer(asked, |request| call.list_aid(request)).await
     }
+
+    async fn get_person_keys(
+        &self,
+        asked: Request<pb::GetPersonKeysRequest>,
+    ) -> Answered<Response<pb::GetPersonKeysResponse>> {
+        let call = QueryCall::new(&self.shared, Viewer::of(&asked)?);
+        answer(asked, |request| call.get_person_keys(request)).await
+    }
+
+    async fn get_restore(
+        &self,
+        asked: Request<pb::GetRestoreRequest>,
+    ) -> Answered<Response<pb::GetRestoreResponse>> {
+        let call = QueryCall::new(&self.shared, Viewer::of(&asked)?);
+        answer(asked, |request| call.get_restore(request)).await
+    }
 }

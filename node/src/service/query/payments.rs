@@ -2,13 +2,12 @@
 
 use super::{Answered, QueryCall, invalid_field, not_found};
 use crate::health::admin_log::LookKind;
-use crate::offline::backup::Restore;
 use crate::service::authorization::Parties;
 use crate::service::redaction::{Bill, Disclosure};
 use ::ledger::query::sources::{Obstacle, obstacles};
-use ::ledger::query::{history, movements};
+use ::ledger::query::{catch_up, history, movements};
 use ::ledger::state::{PaymentNo, RefundNo, Spent};
-use ::ledger::{Fen, Institution, PaymentId, Position, Reference, Stamp, State};
+use ::ledger::{Fen, Institution, Reference, State};
 use proto::v1 as pb;
 use std::collections::BTreeSet;
 use std::iter::once;
@@ -82,11 +81,13 @@ impl QueryCall<'_> {
         let visible = payments.filter(|payment| self.may_see_invoice(&state, *payment));
         let payments: Vec<_> = visible.map(|payment| self.payment_details(&state, payment)).collect();
         payments.iter().for_each(|payment| self.note_payment(payment));
-        let restore = Restore::of(&self.shared.cluster_text());
-        let lost_after = restore.map(|restore| wire::stamp_to_proto(last_payment_until(&state, restore.to)));
-        let is_revised = self.viewer.is_party(&state, &Parties::institution(institution))
+        let restore = self.shared.last_restore(&state);
+        let lost_after = restore.map(|restore| wire::stamp_to_proto(restore.lost_after));
+        let is_party = self.viewer.is_party(&state, &Parties::institution(institution));
+        let may_be_lost = is_party && catch_up::may_be_lost(&state, restore, institution, reference);
+        let is_revised = is_party
             && state.revisions.get((::ledger::state::Issuer::Institution(institution), reference)).is_some();
-        Ok(pb::FindPaymentResponse { header, payments, lost_after, is_revised })
+        Ok(pb::FindPaymentResponse { header, payments, lost_after, is_revised, may_be_lost })
     }
 
     /// True if the viewer may know a payment's reference and the number of its bill. Others must not find them by
@@ -151,16 +152,6 @@ impl QueryCall<'_> {
         });
         visible.collect()
     }
-}
-
-/// The time of the last payment up to a log index, or the beginning of 1970 if there is none.
-fn last_payment_until(state: &State, index: u64) -> Stamp {
-    let first_later =
-        state.payments.range(PaymentId(Position::first_of(index + 1)), PaymentId(Position::MAX)).next();
-    let count = first_later
-        .and_then(|(id, _)| state.payments.find(*id))
-        .map_or(state.payments.len(), |later| later.row_id());
-    state.payments.within(count.saturating_sub(1)..count).next().map_or(Stamp(0), |(_, _, record)| record.at)
 }
 
 /// The payments to one code that have a reference, and the last one of the bill with this number.

@@ -1,4 +1,4 @@
-//! Queries for policies, provinces, areas, tariffs and calendars.
+//! Queries for policies, provinces, areas, tariffs, calendars, keys and the last restore.
 
 use super::{Answered, QueryCall, invalid_field, not_found};
 use proto::v1 as pb;
@@ -12,6 +12,35 @@ impl QueryCall<'_> {
         let policy = Some(wire::policy_to_proto(&reader.policy));
         let versions = wire::policies_to_proto(&reader.policies);
         Ok(pb::GetPolicyResponse { header, policy, versions })
+    }
+
+    pub async fn get_person_keys(
+        &self,
+        request: pb::GetPersonKeysRequest,
+    ) -> Answered<pb::GetPersonKeysResponse> {
+        let (reader, header) = self.read_state(request.consistency).await?;
+        if reader.ledger.is_none() {
+            return Err(not_found("the ledger has not begun"));
+        }
+        let fingerprints = reader.person_keys.get(()).into_iter().flatten();
+        let keys = pb::PersonKeys {
+            fingerprints: fingerprints.map(|key| wire::format_fingerprint(*key)).collect(),
+            is_required: reader.rule_level() >= ledger::level::PERSON_KEYS,
+        };
+        Ok(pb::GetPersonKeysResponse { header, keys: Some(keys) })
+    }
+
+    pub async fn get_restore(&self, request: pb::GetRestoreRequest) -> Answered<pb::GetRestoreResponse> {
+        let (reader, header) = self.read_state(request.consistency).await?;
+        if reader.ledger.is_none() {
+            return Err(not_found("the ledger has not begun"));
+        }
+        let restore = self.shared.last_restore(&reader).map(|restore| pb::Restore {
+            restored_at: Some(wire::stamp_to_proto(restore.at)),
+            lost_after: Some(wire::stamp_to_proto(restore.lost_after)),
+            catching_up: restore.provinces_catching_up(&reader).iter().map(ToString::to_string).collect(),
+        });
+        Ok(pb::GetRestoreResponse { header, restore })
     }
 
     pub async fn get_province(&self, request: pb::GetProvinceRequest) -> Answered<pb::GetProvinceResponse> {

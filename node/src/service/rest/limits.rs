@@ -24,7 +24,7 @@ const PERSON: &str = "6f9619ff-8b86-d011-b42d-00c04fc964ff";
 
 /// A text of each kind, with the pattern of the kind. The first text that a field accepts tells its kind, so
 /// the more general kinds come first.
-const SAMPLES: [(&str, &str); 15] = [
+const SAMPLES: [(&str, &str); 17] = [
     ("T7/2026:17_a", "[0-9A-Za-z._/:-]{1,64}"),
     ("SZ-2026-17a", "[0-9A-Za-z-]{1,24}"),
     (NIL, UUID),
@@ -39,6 +39,8 @@ const SAMPLES: [(&str, &str); 15] = [
     ("140", "[0-9]{2,8}"),
     ("320500", "PROVINCE[0-9]{4}"),
     ("32", PROVINCE),
+    ("9c1185a5", "[0-9A-Fa-f]{8}"),
+    ("9c1185a5c5e9fc54612808977ee8f548", "[0-9A-Fa-f]{32}"),
     ("共 济", ".*"),
 ];
 

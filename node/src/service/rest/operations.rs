@@ -50,7 +50,7 @@ const TAGS: &[Tag] = &[
     Tag {
         name: "Registers",
         description: "The settings of the scheme.",
-        operations: "GetPolicy GetProvince GetArea GetInstitution GetTariff GetCalendar",
+        operations: "GetPolicy GetProvince GetArea GetInstitution GetTariff GetCalendar GetPersonKeys GetRestore",
     },
     Tag {
         name: "Audit",

@@ -77,6 +77,12 @@ pub fn begin() -> Vec<Request> {
                 kinship: KinshipScope::Wide,
                 effective: None,
             }),
+            Call::SetAccountKeeping(ledger::rules::SetAccountKeeping {
+                province,
+                effective: stamp(0),
+                outside: false,
+                application_seconds: None,
+            }),
             Call::RegisterArea(RegisterArea { area }),
             Call::SetAreaOpen(SetAreaOpen { area, from: stamp(2), until: None }),
         ]);

@@ -143,6 +143,13 @@ pub fn call_from_proto(call: &PbCall) -> Result<Call, BadField> {
         }
         PbCall::ReviseBill(message) => ("revise_bill", Read::read(message).map(Call::ReviseBill)),
         PbCall::ReportExport(message) => ("report_export", Read::read(message).map(Call::ReportExport)),
+        PbCall::SetPersonKeys(message) => ("set_person_keys", Read::read(message).map(Call::SetPersonKeys)),
+        PbCall::ReportCaughtUp(message) => {
+            ("report_caught_up", Read::read(message).map(Call::ReportCaughtUp))
+        }
+        PbCall::ReportLostBill(message) => {
+            ("report_lost_bill", Read::read(message).map(Call::ReportLostBill))
+        }
     };
     result.map_err(|error| error.within(name))
 }
@@ -233,6 +240,9 @@ pub fn call_to_proto(call: &Call) -> PbCall {
         Call::SetRestrictions(verb) => PbCall::SetRestrictions(verb.write()),
         Call::ReviseBill(verb) => PbCall::ReviseBill(verb.write()),
         Call::ReportExport(verb) => PbCall::ReportExport(verb.write()),
+        Call::SetPersonKeys(verb) => PbCall::SetPersonKeys(verb.write()),
+        Call::ReportCaughtUp(verb) => PbCall::ReportCaughtUp(verb.write()),
+        Call::ReportLostBill(verb) => PbCall::ReportLostBill(verb.write()),
     }
 }
 
@@ -306,7 +316,10 @@ conversions! {
     FreeId { id, new_id, file }
     UndoJoin { person, file }
     SetRestrictions { seals_from, removed_nodes, revocation_lists }
-    ReportExport { written_at }
+    ReportExport { written_at, digest }
+    SetPersonKeys { fingerprints }
+    ReportCaughtUp { province }
+    ReportLostBill { bill }
 }
 
 /// A random call of each verb.
@@ -396,5 +409,8 @@ pub fn random_calls(source: &mut RandomSource) -> Vec<Call> {
         Call::SetRestrictions(Random::random(source)),
         Call::ReviseBill(Random::random(source)),
         Call::ReportExport(Random::random(source)),
+        Call::SetPersonKeys(Random::random(source)),
+        Call::ReportCaughtUp(Random::random(source)),
+        Call::ReportLostBill(Random::random(source)),
     ]
 }

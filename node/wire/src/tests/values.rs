@@ -146,6 +146,8 @@ random_values! {
             return reference;
         }
     };
+    ledger::id::KeyFingerprint: |rng| ledger::id::KeyFingerprint(rng.random());
+    ledger::id::FileDigest: |rng| ledger::id::FileDigest(rng.random());
     Digest: |rng| Digest::of(&rng.random::<u64>().to_be_bytes(), &[]);
 }
 

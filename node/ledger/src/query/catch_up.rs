@@ -1,0 +1,78 @@
+//! What a restored ledger may still lack (rules `restore-catch-up` and `restore-lost-bill`).
+//!
+//! A restore leaves no trace in the state, so the node says when its cluster has begun.
+
+use crate::id::{Institution, PaymentId, Position, Province, Reference};
+use crate::level;
+use crate::stamp::{DAY_MS, Stamp};
+use crate::state::{Issuer, State};
+use alloc::vec::Vec;
+
+/// The time for which provinces catch up with a restore from before they could report the end of that.
+const UNREPORTED_MS: u64 = 30 * DAY_MS;
+
+/// The last restore of a ledger.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LastRestore {
+    /// The time of the restore.
+    pub at: Stamp,
+    /// The time of the last payment that was kept, or the beginning of 1970. Only later ones can be lost.
+    pub lost_after: Stamp,
+    /// The first log index of the restored cluster.
+    begins: u64,
+}
+
+impl LastRestore {
+    /// A restore that has kept the log up to the index `kept`, and goes on at `begins`.
+    pub fn new(state: &State, at: Stamp, kept: u64, begins: u64) -> LastRestore {
+        let lost_after = last_payment_until(state, kept);
+        // The machine that has restored the ledger may have had a wrong clock.
+        LastRestore { at: at.max(lost_after), lost_after, begins }
+    }
+
+    /// True until the province has entered again what was lost.
+    pub fn is_catching_up(&self, state: &State, province: Province) -> bool {
+        let is_recent = |now: Stamp| now <= self.at.plus_ms(UNREPORTED_MS);
+        let Some(activation) = state.activation_of(level::CATCH_UP) else { return is_recent(state.time()) };
+        let reported = state.provinces.get(province).and_then(|record| record.caught_up);
+        reported.is_none_or(|reported| reported.index < self.begins)
+            && (activation.index < self.begins || is_recent(activation.at))
+    }
+
+    /// The provinces that are catching up. One without areas has nothing to lose.
+    pub fn provinces_catching_up(&self, state: &State) -> Vec<Province> {
+        let mut provinces: Vec<Province> = state.areas.iter().map(|(area, _)| area.province()).collect();
+        provinces.dedup();
+        provinces.retain(|province| self.is_catching_up(state, *province));
+        provinces
+    }
+}
+
+/// True if a till may have aid on a bill of which the ledger has neither a payment nor a revision.
+pub fn may_be_lost(
+    state: &State,
+    restore: Option<LastRestore>,
+    institution: Institution,
+    bill: Reference,
+) -> bool {
+    let codes = || state.codes_sharing_bills(institution);
+    let is_known = |code| {
+        let issuer = Issuer::Institution(code);
+        state.revisions.get((issuer, bill)).is_some() || state.payment_of_bill(issuer, bill).is_some()
+    };
+    let is_catching_up = restore
+        .zip(state.institutions.get(institution))
+        .is_some_and(|(restore, record)| restore.is_catching_up(state, record.area.province()));
+    (is_catching_up || codes().any(|code| state.lost_bills.get((code, bill)).is_some()))
+        && !codes().any(is_known)
+}
+
+/// The time of the last payment up to a log index, or the beginning of 1970 if there is none.
+fn last_payment_until(state: &State, index: u64) -> Stamp {
+    let first_later =
+        state.payments.range(PaymentId(Position::first_of(index + 1)), PaymentId(Position::MAX)).next();
+    let count = first_later
+        .and_then(|(id, _)| state.payments.find(*id))
+        .map_or(state.payments.len(), |later| later.row_id());
+    state.payments.within(count.saturating_sub(1)..count).next().map_or(Stamp(0), |(_, _, record)| record.at)
+}

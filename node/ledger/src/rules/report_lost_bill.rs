@@ -1,0 +1,36 @@
+//! An institution says that its till has aid on a bill which a restore has lost.
+
+use super::{RuleResult, Verb, ensure};
+use crate::command::Caller;
+use crate::decision::{Events, Refusal};
+use crate::id::Reference;
+use crate::level;
+use crate::state::State;
+use serde::{Deserialize, Serialize};
+
+/// Marks a bill as lost, so that no gateway shows its cancellation as cash (rule `restore-lost-bill`). No money moves,
+/// and no rule depends on it: [`crate::query::catch_up`] tells the gateways.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReportLostBill {
+    /// The number of the bill.
+    pub bill: Reference,
+}
+
+impl Verb for ReportLostBill {
+    fn permits(&self, caller: &Caller) -> bool {
+        matches!(caller, Caller::Institution(_))
+    }
+
+    fn level(&self) -> u16 {
+        level::CATCH_UP
+    }
+
+    fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
+        let &Caller::Institution(institution) = caller else { return Err(Refusal::NotPermitted) };
+        ensure(state.institutions.get(institution).is_some(), Refusal::InstitutionUnknown)?;
+
+        // From here on the report must succeed.
+        *state.lost_bills.get_or_default((institution, self.bill)) = state.now;
+        Ok(Events::new())
+    }
+}

@@ -1,0 +1,78 @@
+//! What a restored ledger says that it may lack (rules `restore-catch-up` and `restore-lost-bill`).
+
+use crate::stage::Stage;
+use crate::stage::names::institution;
+use ledger::Reference;
+use ledger::query::catch_up::{LastRestore, may_be_lost};
+
+/// Lets the log jump, as a restore does.
+fn restore(stage: &mut Stage) -> LastRestore {
+    let kept = stage.index;
+    stage.index += 1_000_000;
+    LastRestore::new(&stage.state, stage.now, kept, stage.index)
+}
+
+fn run(stage: &mut Stage, commands: &[&str]) {
+    let answers = stage.run(commands).expect("valid commands");
+    assert!(!answers.contains("refused"), "{answers}");
+}
+
+fn is_jiangsu_catching_up(stage: &Stage, restore: LastRestore) -> bool {
+    restore.provinces_catching_up(&stage.state).iter().any(|province| province.code() == 32)
+}
+
+#[test]
+fn a_province_catches_up_with_each_restore_until_it_reports() {
+    let mut stage = Stage::new();
+    run(&mut stage, &["world", "activate-rules level=9", "report-caught-up province=32"]);
+    for _ in 0..2 {
+        let restore = restore(&mut stage);
+        run(&mut stage, &["wait 90d", "report-caught-up province=41"]);
+        assert!(is_jiangsu_catching_up(&stage, restore));
+        run(&mut stage, &["report-caught-up province=32"]);
+        assert!(!is_jiangsu_catching_up(&stage, restore));
+    }
+}
+
+/// Rule `earlier-catch-up`.
+#[test]
+fn a_restore_before_the_activation_counts_if_it_is_30_days_old_at_most() {
+    for (wait, counts) in [("wait 30d", true), ("wait 721h", false)] {
+        let mut stage = Stage::new();
+        run(&mut stage, &["world", "activate-rules level=8"]);
+        let restore = restore(&mut stage);
+        run(&mut stage, &[wait, "tick"]);
+        assert_eq!(is_jiangsu_catching_up(&stage, restore), counts, "at level 8");
+        run(&mut stage, &["activate-rules level=9", "wait 90d", "activate-rules level=9"]);
+        assert_eq!(is_jiangsu_catching_up(&stage, restore), counts, "at level 9");
+    }
+}
+
+#[test]
+fn a_reported_bill_stays_lost_until_the_ledger_has_a_record_of_it() {
+    let mut stage = Stage::new();
+    let family = [
+        "insure anna employee suzhou 500",
+        "insure bert resident zhengzhou 0",
+        "relate r anna bert parent 500",
+    ];
+    run(&mut stage, &["world"]);
+    run(&mut stage, &family);
+    run(&mut stage, &["activate-rules level=9"]);
+    let restore = restore(&mut stage);
+    let lost = |stage: &Stage| {
+        let hospital = institution("hospital").expect("a code");
+        let bills = ["paid", "void", "other"].map(|bill| Reference::new(bill).expect("a number"));
+        bills.map(|bill| may_be_lost(&stage.state, Some(restore), hospital, bill))
+    };
+    assert_eq!(lost(&stage), [true; 3]);
+
+    run(
+        &mut stage,
+        &["report-lost-bill bill=paid", "report-lost-bill bill=void", "report-caught-up province=41"],
+    );
+    assert_eq!(lost(&stage), [true, true, false]);
+    run(&mut stage, &["settle beneficiary=bert institution=hospital amount=100 bill=paid"]);
+    run(&mut stage, &["revise-bill bill=void revision=1 beneficiary=bert amount=0 by=hospital"]);
+    assert_eq!(lost(&stage), [false; 3]);
+}

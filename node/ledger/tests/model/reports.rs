@@ -1,0 +1,59 @@
+//! Facts that the ledger keeps for programs, and that no other rule reads.
+
+use super::{Model, RuleResult};
+use ledger::rules::{ReportCaughtUp, ReportExport, ReportLostBill, SetPersonKeys};
+use ledger::{Caller, Position, Refusal, Stamp};
+
+impl Model {
+    pub(super) fn report_export(&mut self, caller: &Caller, params: &ReportExport) -> RuleResult {
+        let &ReportExport { written_at, digest } = params;
+        let last = |office: &Caller| self.exports.get(office).map_or(0, |last| last.0.min(self.now.0));
+        let wider = match caller {
+            Caller::Agency(area) if !self.areas.contains_key(area) => return Err(Refusal::AreaUnknown),
+            Caller::Province(code) if !self.provinces.contains_key(code) => {
+                return Err(Refusal::ProvinceUnknown);
+            }
+            Caller::Agency(area) => last(&Caller::Province(area.province())),
+            _ => 0,
+        };
+        let known = last(caller);
+        if known.max(wider).saturating_sub(written_at.0) > 20 * 3_600_000 {
+            return Err(Refusal::EffectiveInPast);
+        }
+        let own = written_at.0.clamp(known, self.now.0);
+        if let Some(digest) = digest {
+            if self.export_files.get(&(*caller, digest)).is_some_and(|then| then.0 < known.max(wider)) {
+                return Err(Refusal::ExportReplaced);
+            }
+            self.export_files.insert((*caller, digest), Stamp(own.max(wider)));
+        }
+        self.exports.insert(*caller, Stamp(own));
+        Ok(Vec::new())
+    }
+
+    pub(super) fn set_person_keys(&mut self, params: &SetPersonKeys) -> RuleResult {
+        if params.fingerprints.is_empty() || params.fingerprints.len() > 2 {
+            return Err(Refusal::PolicyOutOfRange);
+        }
+        self.person_keys = Some(params.fingerprints.clone());
+        Ok(Vec::new())
+    }
+
+    pub(super) fn report_caught_up(&mut self, at: Position, params: &ReportCaughtUp) -> RuleResult {
+        if !self.provinces.contains_key(&params.province) {
+            return Err(Refusal::ProvinceUnknown);
+        }
+        self.caught_up.insert(params.province, at);
+        Ok(Vec::new())
+    }
+
+    pub(super) fn report_lost_bill(&mut self, caller: &Caller, params: &ReportLostBill) -> RuleResult {
+        match caller {
+            Caller::Institution(code) if self.institutions.contains_key(code) => {
+                self.lost_bills.insert((*code, params.bill), self.now);
+                Ok(Vec::new())
+            }
+            _ => Err(Refusal::InstitutionUnknown),
+        }
+    }
+}
