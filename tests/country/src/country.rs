@@ -23,6 +23,8 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 use time::Date;
 
+/// The time after a restart of nodes in which gateways may still miss them.
+pub const RECOVERY_TIME: Duration = Duration::from_secs(5);
 pub const DESK_KILLED: &str = "killed: a desk, after a clerk has sent an item";
 pub const DESK_CUT_OFF: &str = "a desk is killed before it has answered";
 /// The share of the items during which their desk is killed.

@@ -1,7 +1,8 @@
-//! All nodes are lost, and the backup lacks the last work of the tills. The provinces do what `docs/backup.md` says.
+//! All nodes are lost, and the backup lacks the last work of the tills. The provinces do what `docs/catch-up.md` says, while
+//! the tills go on. No settings file changes.
 
 use crate::applications::read_answers;
-use crate::country::Country;
+use crate::country::{Country, RECOVERY_TIME};
 use crate::deployment::ledger::Role;
 use crate::deployment::processes::Processes;
 use crate::deployment::programs::Invocation;
@@ -16,14 +17,16 @@ use crate::steps::founding::OUTSIDE;
 use crate::steps::{STEPS, quotas, till};
 use crate::story::Subject;
 use rand::seq::IndexedRandom;
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Instant;
 use tests::program;
 
 pub const REENTERED: &str = "a row that a restore has lost is entered again";
 pub const LISTED: &str = "a payment whose quota a restore has lost is listed";
 pub const RESENT: &str = "a bill that a restore has lost is sent again";
 const LOST_STEPS: usize = 14;
+const PATIENTS_MEANWHILE: usize = 4;
 const HEADINGS: &str = "fixmedins_code,setl_id,init_setl_id,vali_flag,medins_setl_id,psn_no,psn_cert_type,certno,\
     acct_mulaid_pay,insutype,clr_type,clr_optins,setl_time,family_aid_pay\n";
 
@@ -53,7 +56,40 @@ pub async fn lose_and_restore(country: &mut Country, processes: &mut Processes) 
             reenter(country, province, &rows).await;
         }
     }
+    // The third province keeps no book, and its hospital has lost nothing.
+    for province in catching_up(country).await {
+        country.demand(&Role::Nation, "report_caught_up", json!({"province": province})).await;
+    }
     judge::compare_books(country).await;
+}
+
+async fn catching_up(country: &Country) -> Vec<String> {
+    let found = country.read(&Role::Nation, "/v2/restore").await;
+    items(&found["restore"]["catching_up"]).iter().map(|province| text(province).to_owned()).collect()
+}
+
+/// The tills of a province go on before it has entered anything again. New bills are settled, and may take the quota of
+/// lost ones. Patients come back with the lost bills.
+async fn work_while_catching_up(country: &mut Country, province: &str, new: &[Row]) {
+    let is_open = catching_up(country).await.iter().any(|open| open == province);
+    country.ensure(is_open, "the province must be catching up");
+    // A gateway may still wait for a lost node.
+    country.disturbed_until = Some(Instant::now() + RECOVERY_TIME);
+    let hospital = country.hospitals.iter().position(|hospital| hospital.area.starts_with(province));
+    for _ in 0..PATIENTS_MEANWHILE {
+        country.story.begin_step();
+        let Some((patient, _)) = country.pick_patient() else { continue };
+        let settled = till::settle_at(country, patient, hospital.expect("a hospital"), &[]).await;
+        country.ensure(settled.is_some(), "a restore must stop no bill");
+    }
+    for settlement in new.iter().filter(|row| is_standing(new, row)) {
+        till::cancel_lost(country, settlement).await;
+    }
+}
+
+/// True for a settlement that none of these rows cancels.
+fn is_standing(rows: &[Row], row: &Row) -> bool {
+    row.cancels.is_none() && rows.iter().filter(|other| other.bill() == row.bill()).count() == 1
 }
 
 /// The work that is lost: a quota that nobody grants again, and that of the tills.
@@ -157,6 +193,7 @@ async fn reenter(country: &mut Country, province: &str, before: &[Row]) {
     };
     let new = only_in(&after, before);
     let void = only_in(before, &after);
+    work_while_catching_up(country, province, &new).await;
     let command = command(country, province, &new, &void);
     let (entered, listed) = run(country, &command).await;
     country.story.subject = Subject::default();
@@ -182,12 +219,25 @@ async fn reenter(country: &mut Country, province: &str, before: &[Row]) {
     unpaid.extend(uncovered.iter().map(|row| row.bill().to_owned()));
     country.ensure(listed == unpaid, &format!("the list must have the bills {unpaid:?}"));
     listed.iter().for_each(|_| country.story.counts.add(LISTED));
+
+    // The listed bills stay held after the province has finished.
+    let office = Role::Province(country.province(province).code);
+    country.demand(&office, "report_caught_up", json!({"province": province})).await;
+    for settlement in new.iter().filter(|row| unpaid.contains(row.bill()) && is_standing(&new, row)) {
+        till::cancel_lost(country, settlement).await;
+    }
     for bill in &unpaid {
         let is_refunded = void.iter().any(|row| row.cancels.is_some() && row.bill() == bill);
         match after.iter().find(|row| is_refunded && row.bill() == bill) {
             Some(settlement) => till::cancel_refunded(country, settlement).await,
             None => collect_cash(country, province, bill),
         }
+    }
+    // A bill that has become cash is void in the next file, which ends its hold.
+    let in_cash: Vec<Row> = new.iter().filter(|row| unpaid.contains(row.bill())).cloned().collect();
+    if !in_cash.is_empty() {
+        let (_, listed) = run(country, &self::command(country, province, &[], &in_cash)).await;
+        country.ensure(listed.is_empty(), "a bill that is cash is still listed");
     }
     read_answers(country).await;
 }

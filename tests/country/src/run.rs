@@ -1,7 +1,7 @@
 //! Lets months go by: draws the working days, their steps and the kills from a seed, and calls the judge.
 
 use crate::calendar::{self, Clock};
-use crate::country::Country;
+use crate::country::{Country, RECOVERY_TIME};
 use crate::deployment::desk::Desk;
 use crate::deployment::processes::{Processes, Victim};
 use crate::steps::{self, STEPS, Step, clearing, exports, founding, ids};
@@ -25,8 +25,6 @@ const STEPS_PER_ROUND: usize = 30;
 const COMMON_WEIGHT: u32 = 10;
 /// The share of the steps in the middle of which processes are killed.
 const KILL_PROBABILITY: f64 = 0.06;
-/// The time after a restart of nodes in which gateways may still miss them.
-const RECOVERY_TIME: Duration = Duration::from_secs(5);
 /// The day of the following month on which the last one is cleared. No refund can be undone by then.
 const LAST_DAY: i64 = 10;
 /// The time limit of a seed. It only ends one that hangs.
@@ -50,7 +48,13 @@ pub fn expected_kinds() -> Vec<String> {
         .chain(
             operator::MISHAPS
                 .into_iter()
-                .chain([operator::NEW_ACCOUNT, restore::REENTERED, restore::LISTED, restore::RESENT])
+                .chain([
+                    operator::NEW_ACCOUNT,
+                    restore::REENTERED,
+                    restore::LISTED,
+                    restore::RESENT,
+                    steps::till::LOST_BILL_HELD,
+                ])
                 .map(String::from),
         )
         .chain(steps::rare_outcomes())

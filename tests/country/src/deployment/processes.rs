@@ -209,8 +209,14 @@ impl Processes {
     }
 
     /// Loses all nodes, and restores the backup on a new one. Returns the address of that node.
+    ///
+    /// The bridges and one gateway go on running. The other gateway is restarted, and so forgets which bills had aid.
     pub async fn restore_from_backup(&mut self, ledger: &Ledger) -> String {
-        self.daemons.iter_mut().for_each(Daemon::kill);
+        self.daemons
+            .iter_mut()
+            .filter(|daemon| matches!(daemon.kind, Kind::Gateway(_)))
+            .take(1)
+            .for_each(Daemon::kill);
         self.cluster.kill_all();
         let backup = self.folder.join("last.backup");
 

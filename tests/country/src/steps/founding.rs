@@ -4,13 +4,14 @@ use super::enrolment::{FAMILIES, add_person};
 use super::{exports, families};
 use crate::calendar::{self, Clock};
 use crate::country::Country;
+use crate::deployment::certificates::write_secret;
 use crate::deployment::desk::{Desk, NATIONAL};
 use crate::deployment::ledger::{Ledger, Role};
 use crate::deployment::programs::Invocation;
 use crate::expected::grants::LATE_AREAS;
 use crate::parties::book::POOL;
 use crate::parties::hospital::Hospital;
-use crate::parties::people::Insurance;
+use crate::parties::people::{Insurance, PERSON_KEY};
 use crate::parties::platform::{INPATIENT, OUTPATIENT, PHARMACY};
 use crate::parties::province::{OwnSystems, Province};
 use gateway::signature::{Csb, Family, Tif, XCa};
@@ -94,7 +95,7 @@ pub fn parties(mut rng: StdRng, clock: Clock, folder: &Path, ledger: Ledger) -> 
     }
 }
 
-/// Registers provinces, areas and institutions from tomorrow on. The first month has the policy of a new ledger, under
+/// Registers provinces, areas and institutions from tomorrow on. The first month has the policy of January 2026, under
 /// which quotas can be reduced and can expire. The later ones have today's.
 pub async fn register(country: &mut Country) {
     let today = country.clock.today();
@@ -116,10 +117,11 @@ pub async fn register(country: &mut Country) {
         let terms = json!({"area": area, "effective": tomorrow, "terms": {"returns_late": true}});
         country.demand(&Role::Nation, "set_area_terms", terms).await;
     }
-    for (province, _) in OUTSIDE {
-        let keeping = json!({"province": province, "effective": tomorrow, "outside": true});
+    for (province, _) in OUTSIDE.into_iter().chain([INSIDE]) {
+        let keeping = json!({"province": province, "effective": tomorrow, "outside": province != INSIDE.0});
         country.demand(&Role::Province(province), "set_account_keeping", keeping).await;
     }
+    record_key(country).await;
     for (hospital, (code, _)) in INSTITUTIONS.into_iter().enumerate() {
         register_code(country, hospital, code).await;
     }
@@ -129,6 +131,14 @@ pub async fn register(country: &mut Country) {
         Invocation::new(program::gongji(), &[&"scheme", &"policy", &"2026-10", &"--from", &next_month]);
     let mut policy: Value = serde_json::from_str(&policy.run(&country.clock).await).expect("a transaction");
     country.demand(&Role::Nation, "set_policy", policy["set_policy"].take()).await;
+}
+
+async fn record_key(country: &Country) {
+    let key = country.folder.join("national.key");
+    write_secret(&key, PERSON_KEY);
+    let certs = country.ledger.certificates.folder_of(&Role::Nation.name());
+    let record = Invocation::new(program::gongji(), &[&"scheme", &"key", &key, &"--certs", &certs]);
+    record.and(&["--addr", &country.ledger.addresses.join(",")]).run(&country.clock).await;
 }
 
 /// One city of Henan joins the pool with the next month, and the other one a month later.

@@ -20,6 +20,7 @@ const REVERSAL_TIMEOUT: Duration = Duration::from_secs(120);
 /// The words with which a refusal says that the aid has gone back all the same, so that the till must take cash.
 const TAKE_CASH: &str = "此部分应收现金";
 pub const RECOVERY_STANDS: &str = "a hospital cannot cancel a recovered bill";
+pub const LOST_BILL_HELD: &str = "the cancellation of a bill that a restore has lost is held";
 const PURPOSES: [&str; 3] = ["settlement", "cancellation", "reversal"];
 
 pub fn troubles() -> impl Iterator<Item = String> {
@@ -139,6 +140,23 @@ pub async fn cancel_recovered(country: &mut Country, bill: &Bill) -> Option<()> 
     }
     country.story.counts.add(RECOVERY_STANDS);
     Some(())
+}
+
+/// A patient returns what was bought with aid that a restore has lost. The gateway must hold that, because the
+/// platform's answer would show the aid as cash.
+pub async fn cancel_lost(country: &mut Country, settlement: &Row) {
+    let bill = country.bill_mut(settlement.bill()).clone();
+    country.story.subject = country.subject_of(&bill);
+    let data =
+        json!({"psn_no": settlement.psn_no, "setl_id": settlement.setl_id, "mdtrt_id": settlement.mdtrt_id});
+    let code = country.hospitals[bill.hospital.expect("a hospital")].code();
+    let message = country.message(code, treatment(settlement).cancel, json!({"data": data}));
+    let answer = send(country, &bill, "cancellation", &message, &[]).await;
+    country.ensure(
+        answer.is_some_and(|answer| answer["infcode"] == -1),
+        "the till must pay out no cash for aid",
+    );
+    country.story.counts.add(LOST_BILL_HELD);
 }
 
 /// Cancels a settlement whose aid the ledger has refunded already.
