@@ -28,4 +28,4 @@ pay 2
 "$gongji" backup log --out backups
 "$gongji" status -o json | grep -o '"digest": *"[0-9a-f]*"' | cut -d '"' -f 4 >expected
 mkdir -p "$(dirname "$archive")"
-tar --create --gzip --file "$archive" backups expected
+tar --create --gzip --file "$archive" --exclude=data --exclude="node.*" .
