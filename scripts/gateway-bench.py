@@ -158,6 +158,7 @@ def ledger(program: str, count: int, stack: contextlib.ExitStack) -> None:
     for area in ("320500", "410100"):
         lines.append({"caller": {"national": {}}, "register_area": {"area": area}})
         lines.append({"caller": {"national": {}}, "set_area_open": {"area": area, "from": begin}})
+        lines.append({"caller": {"national": {}}, "set_account_keeping": {"province": area[:2], "effective": begin}})
     lines.append({"caller": {"province": "41"}, "register_institution": hospital})
     Path("areas.jsonl").write_text("\n".join(map(json.dumps, lines)))
     gongji("submit", "--file", "areas.jsonl")

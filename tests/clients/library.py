@@ -168,6 +168,7 @@ def form() -> list[Node]:
     calls: list[tuple[object, str, object]] = [
         ({"national": {}}, "register_province", {"province": "41", "kinship": "KINSHIP_SCOPE_WIDE"}),
         ({"national": {}}, "register_area", {"area": "410100"}),
+        ({"province": "41"}, "set_account_keeping", {"province": "41", "effective": "2026-01-01T00:00:00Z"}),
         ({"province": "41"}, "register_institution", hospital),
         ({"province": "41"}, "enrol_person", {"person": PATIENT, "insurance": "INSURANCE_EMPLOYEE", "area": "410100"}),
         ({"province": "41"}, "credit_account", {"person": PATIENT, "amount": "10000.00", "period": today()[:7]}),

@@ -69,10 +69,10 @@ async fn the_key_changes_only_by_way_of_two_keys() {
 async fn a_new_ledger_has_the_policy_in_force_and_keeps_no_accounts_unasked() {
     let folder = tempfile::tempdir().expect("a folder");
     let node = node::Node::start(crate::single_node::settings(NODE, folder.path())).await.expect("it starts");
-    let address = node.api_address().to_string();
-    let voter = format!("{NODE}={},{address}", node.peer_address());
+    let address = crate::single_node::address(&node);
+    let voter = format!("{NODE}={},{}", node.peer_address(), node.api_address());
     crate::program::gongji(["cluster", "init", "--addr", &address, "--voter", &voter]).await.done("");
-    let client = client::Client::connect([crate::single_node::address(&node)]).await.expect("it listens");
+    let client = client::Client::connect([address.clone()]).await.expect("it listens");
     assert!(client.policy().await.expect("a policy").value.donor_binds_alone);
 
     let nation = client.acting_as(client::Caller::National);

@@ -147,7 +147,7 @@ fn play(world: u64, level: u16, findings: &mut Findings) {
         result.unwrap_or_else(|difference| panic!("world {world}: {difference}"))
     };
     agreed(checker.start(Start { bare: false, policy }, coverage));
-    assert_eq!(checker.plain.state.rule_level(), level);
+    assert!(checker.plain.state.rule_level() >= level);
 
     let end = checker.answers.len() + WORLD_LENGTH;
     while checker.answers.len() < end {

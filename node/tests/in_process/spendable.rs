@@ -203,6 +203,7 @@ async fn populate_more(cluster: &SingleNode, own_account_first: bool) {
     populate(cluster, yuan("1.00")).await;
     let national = cluster.national();
     let soon = cluster.now() + Duration::from_secs(60);
+    crate::single_node::keep_in_ledger(&national, &["44"]).await;
     for area in [HEFEI, SHENZHEN] {
         cluster.done(national.register_area(area)).await;
     }

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Starts a ledger in the current folder, as operators' scripts have done it with 0.1.0: a node, its settings file, two
-# areas and a hospital. Never changed. Prints the settings for other programs. Ends the node when stdin ends.
+# areas and a hospital. Changed only by the steps of the changelog. Prints the settings for other programs. Ends the node when stdin ends.
 set -eu
 files=$(dirname "$0")/files
 gongji cert local certs 32000001 >/dev/null
@@ -24,6 +24,11 @@ cat > areas.jsonl <<END
 {"caller":{"national":{}},"set_area_open":{"area":"410100","from":"$(date -u -d @$opening +%FT%TZ)"}}
 {"caller":{"province":"41"},"register_institution":{"institution":"H41010000001","kind":"INSTITUTION_KIND_HOSPITAL","area":"410100","wallet_open":true}}
 END
+# The steps of 0.7.0: each province chooses who keeps its accounts, and these programs expect the policy of January 2026.
+{
+  for province in 32 41; do gongji scheme keeping ledger --province $province --from now; done
+  gongji scheme policy 2026-01 --from now
+} | sed "s/\"effective\":\"[^\"]*\"/\"effective\":\"$(date -u -d @$opening +%FT%TZ)\"/" >>areas.jsonl
 gongji submit --file areas.jsonl >areas.txt 2>submit.log || { cat areas.txt submit.log; exit 1; }
 while [ "$(date +%s)" -le $opening ]; do sleep 0.1; done
 echo "GONGJI_ADDR=$GONGJI_ADDR GONGJI_CERTS=$GONGJI_CERTS CONSOLE=$(place console)"

@@ -77,7 +77,7 @@ refusals! {
     EffectiveInPast = 303,
     /// A day that must have come is in the future.
     DateInFuture = 314,
-    /// The office has loaded this file before, and a newer export since.
+    /// The office has loaded this file before: on the same day, or before a newer export.
     ExportReplaced = 317,
     /// An opening ends before it starts.
     PeriodEmpty = 304,

@@ -22,7 +22,8 @@ impl Model {
         }
         let own = written_at.0.clamp(known, self.now.0);
         if let Some(digest) = digest {
-            if self.export_files.get(&(*caller, digest)).is_some_and(|then| then.0 < known.max(wider)) {
+            let is_repeated = |then: &Stamp| then.0 < known.max(wider) || written_at.day() <= then.day();
+            if self.export_files.get(&(*caller, digest)).is_some_and(is_repeated) {
                 return Err(Refusal::ExportReplaced);
             }
             self.export_files.insert((*caller, digest), Stamp(own.max(wider)));

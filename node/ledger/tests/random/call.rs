@@ -4,11 +4,23 @@ use super::insurance::has_left_account;
 use super::{RequestPlan, Sender, Verb};
 use crate::model::{Model, RelationPhase};
 use ledger::command::InsuranceStatus;
-use ledger::rules::{ActivateRules, SetTimeBack, Tick};
+use ledger::rules::{ActivateRules, ReportExport, SetTimeBack, Tick};
 use ledger::state::{CaseState, OfferState};
 use ledger::{Call, Caller};
 
 impl Sender {
+    /// One of the reports of level 9. Half of them are exports of one province, which has two files.
+    fn report(&mut self, model: &Model, plan: &RequestPlan) -> (Caller, Call) {
+        let [digest_pick, verb_pick, ..] = plan.picks;
+        let others = [Verb::SetPersonKeys, Verb::ReportCaughtUp, Verb::ReportLostBill, Verb::ReportExport];
+        if let Some(&verb) = others.get(usize::from(verb_pick) % 8) {
+            return self.by_fields(model, &RequestPlan { verb, ..*plan });
+        }
+        let digest = Some(ledger::id::FileDigest((digest_pick % 2).into()));
+        let export = ReportExport { written_at: ledger::Stamp(self.stamp), digest };
+        (Caller::Province(super::world::province(0)), export.into())
+    }
+
     pub(super) fn call(&mut self, model: &Model, plan: &RequestPlan) -> (Caller, Call) {
         let mut plan = plan.clone();
         if model.rule_level < 6 && matches!(plan.verb, Verb::FreeId | Verb::UndoJoin) {
@@ -31,12 +43,11 @@ impl Sender {
         }
         let plan = &plan;
         match plan.verb {
-            // Like a second genesis, it changes nothing that a rule reads. In that place, the kept seeds still meet their cases.
-            Verb::Genesis if model.rule_level >= ledger::level::CATCH_UP && plan.picks[1] < 200 => {
-                let reports =
-                    [Verb::SetPersonKeys, Verb::ReportCaughtUp, Verb::ReportLostBill, Verb::ReportExport];
-                self.by_fields(model, &RequestPlan { verb: reports[usize::from(plan.picks[1]) % 4], ..*plan })
+            // At the latest level, an activation changes nothing, and neither do these reports for any rule.
+            Verb::ActivateRules if model.rule_level >= ledger::level::CATCH_UP && plan.picks[1] < 200 => {
+                self.report(model, plan)
             }
+            // Like a second genesis, it changes nothing that a rule reads. In that place, the kept seeds still meet their cases.
             Verb::Genesis
                 if model.rule_level >= ledger::level::RESTRICTIONS && plan.picks[0].is_multiple_of(2) =>
             {

@@ -242,8 +242,8 @@ pub fn prelude(now: Stamp, first_policy: u8, index: u64) -> Vec<(Caller, Call)> 
                     ..128 => 5,
                     128..160 => 6,
                     160..176 => 7,
-                    176..208 => 8,
-                    208.. => 9,
+                    176..224 => 8,
+                    224.. => 9,
                 },
             }
             .into(),
@@ -254,6 +254,16 @@ pub fn prelude(now: Stamp, first_policy: u8, index: u64) -> Vec<(Caller, Call)> 
             national,
             SetAccountKeeping { province, effective: now, outside, application_seconds: None }.into(),
         ));
+        // At level 9, all other provinces but one choose the ledger.
+        let others = [0, 2, 4]
+            .map(self::province)
+            .into_iter()
+            .filter(|other| first_policy >= 224 && *other != province);
+        for province in others {
+            let choice =
+                SetAccountKeeping { province, effective: now, outside: false, application_seconds: None };
+            calls.push((national, choice.into()));
+        }
     }
     calls
 }
