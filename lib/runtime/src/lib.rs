@@ -6,6 +6,7 @@
 //! * [`monitor`] has what the ports for health checks and metrics share.
 //! * [`help`] parses the command line, with help and errors in the language of the user.
 //! * [`text`] decodes the files that people have saved.
+//! * [`require_owner`] refuses to write into the folder of another user.
 //!
 //! This crate knows neither the node nor the contract, so the bridge is built without them.
 
@@ -14,7 +15,9 @@ pub mod help;
 pub mod log;
 pub mod mask;
 pub mod monitor;
+mod owner;
 pub mod settings;
 pub mod text;
 
 pub use error::{CliError, Exit, describe_client_error, exit_of};
+pub use owner::require_owner;
