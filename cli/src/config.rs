@@ -2,12 +2,12 @@
 //!
 //! A setting can come from four places. A flag of the command wins over an environment variable, then comes
 //! the settings file, and then the default. [`keys`] lists all settings, and `file` reads the settings file.
-//! [`Config`] combines the four places and remembers the origin of each value. [`memory`] warns of a limit that does not
-//! fit the machine.
+//! [`Config`] combines the four places and remembers the origin of each value. [`memory`] fits the node's memory to
+//! the machine.
 
 mod file;
 pub mod keys;
-pub mod memory;
+mod memory;
 
 pub use runtime::settings::value;
 
@@ -101,6 +101,10 @@ impl Config {
                 values.insert(key.name, ConfigValue { text: text.into(), origin: ValueOrigin::Default });
             }
         }
+        let allowed_memory = memory::allowed();
+        if let Some(text) = allowed_memory.map(memory::default_setting) {
+            values.insert("state.memory", ConfigValue { text, origin: ValueOrigin::Default });
+        }
         if let Some(path) = file {
             for setting in file::read(path)? {
                 let origin = ValueOrigin::File(path.into(), setting.line);
@@ -122,6 +126,7 @@ impl Config {
         config.check_formats()?;
         config.merge_monitor_address()?;
         config.check_limits()?;
+        allowed_memory.map_or(Ok(()), |allowed| config.check_memory(allowed))?;
         if config.has_id() {
             config.node()?;
         }
@@ -183,6 +188,17 @@ impl Config {
             }
         }
         Ok(())
+    }
+
+    /// All voters grow alike, so the system would kill them at about the same time.
+    fn check_memory(&self, allowed: u64) -> Result<(), CliError> {
+        if self.size("state.memory") <= allowed {
+            return Ok(());
+        }
+        let what = tr!("is more than the {}MiB that the machine or the cgroup allows", allowed >> 20);
+        Err(self
+            .invalid("state.memory", what)
+            .next(tr!("remove the setting: the node then takes half of that")))
     }
 
     /// True if the node id or the province is set.
@@ -409,6 +425,7 @@ mod tests {
             ("raft.heartbeat", "0s"),
             ("raft.election", "400ms"),
             ("raft.log_cache", "64"),
+            ("state.memory", "1000000GiB"),
             ("listen.api", "7701"),
             ("listen.api", "host:99999"),
             ("monitor.listen", "7703"),

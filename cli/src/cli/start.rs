@@ -6,7 +6,7 @@ use super::cluster;
 use super::executor::block_on_node;
 use crate::cli_error::{CliError, Exit, from_fault};
 use crate::config::keys::{KEYS, Key};
-use crate::config::{Config, IDS_PER_PROVINCE, Misspelling, Origins, memory, misspelt_variables, render};
+use crate::config::{Config, IDS_PER_PROVINCE, Misspelling, Origins, misspelt_variables, render};
 use crate::log_filter;
 use crate::remote::connect::unusable_certificates;
 use crate::show;
@@ -163,9 +163,6 @@ pub fn run(args: StartArgs) -> Result<Exit> {
     let version = env!("CARGO_PKG_VERSION");
     let rule_level = ledger::level::LATEST;
     tracing::info!(%version, commit = %settings.commit, rule_level, node = settings.node, "gongji starts");
-    if let Some(bytes) = settings.state.memory_bytes {
-        memory::check(bytes as u64);
-    }
     block_on_node(serve(settings, args.stop_with_stdin, args.clock_ahead))
 }
 
@@ -370,6 +367,11 @@ mod tests {
         assert_eq!((settings.node, settings.listen_api.as_str()), (32_000_001, "0.0.0.0:7701"));
         let mut usual = node::state::StateSettings::default();
         usual.checkpoint_transactions = staggered(usual.checkpoint_transactions, settings.node);
+        let machine = std::fs::read_to_string("/proc/meminfo").expect("Linux");
+        let kib = machine.split_whitespace().nth(1).and_then(|total| total.parse::<usize>().ok());
+        let limit = settings.state.memory_bytes.expect("the memory has a limit");
+        assert!((1..=kib.expect("MemTotal") * 1024 / 2).contains(&limit), "{limit}");
+        usual.memory_bytes = Some(limit);
         assert_eq!(format!("{:?}", settings.state), format!("{usual:?}"));
         assert!(staggered(1_000_000, 32_000_001).abs_diff(staggered(1_000_000, 32_000_002)) > 10_000);
     }

@@ -1,29 +1,16 @@
-//! Compares `state.memory` with the memory that the machine and the cgroup of the process allow.
+//! Finds the memory that the machine and the cgroup of the process allow.
 
 use std::fs::read_to_string;
 use std::path::Path;
 
-/// The smallest setting that works well. Checkpoints, messages and an audit get half of it, and need 1 GiB.
-const MIN_MEMORY_BYTES: u64 = 2 << 30;
-
-/// Warns of a setting that cannot work well. The node starts all the same.
-pub fn check(setting: u64) {
-    let limit = limit(Path::new("/"));
-    if let Some(warning) = warning(setting, limit) {
-        tracing::warn!(setting_mib = setting >> 20, limit_mib = limit.map(|limit| limit >> 20), "{warning}");
-    }
+/// The memory that this process may use, in bytes. None without `/proc`.
+pub fn allowed() -> Option<u64> {
+    limit(Path::new("/"))
 }
 
-fn warning(setting: u64, limit: Option<u64>) -> Option<&'static str> {
-    if limit.is_some_and(|limit| setting > limit) {
-        return Some(
-            "state.memory is more than the machine or the cgroup allows: the system may kill the node",
-        );
-    }
-    if setting < MIN_MEMORY_BYTES {
-        return Some("state.memory is less than 2GiB: the node may need more than that");
-    }
-    None
+/// The default of `state.memory`. The other half is for the page cache, and for the rest of the machine.
+pub fn default_setting(allowed: u64) -> String {
+    format!("{}MiB", (allowed / 2) >> 20)
 }
 
 /// The smallest of the machine's memory and the limits of the cgroup and its parents, in bytes.
@@ -73,16 +60,5 @@ mod tests {
             std::fs::write(&path, text).expect("written");
             assert_eq!(limit(root.path()), Some(expected), "{}", path.display());
         }
-    }
-
-    #[test]
-    fn too_much_and_too_little_are_named() {
-        let warning_text = |setting, limit| warning(setting, limit).unwrap_or_default();
-        assert!(warning_text(8 << 40, Some(16 << 30)).contains("more than the machine"));
-        assert!(warning_text(64 << 20, None).contains("less than 2GiB"));
-        assert_eq!(
-            [warning_text(MIN_MEMORY_BYTES, Some(MIN_MEMORY_BYTES)), warning_text(8 << 40, None)],
-            [""; 2]
-        );
     }
 }

@@ -39,7 +39,7 @@ causes! {
     /// The system starts no further thread.
     TOO_MANY_THREADS = 10 "raise the limit of threads (TasksMax= of systemd, ulimit -u), then start the node again"
     /// The machine has no free memory.
-    NO_MEMORY = 10 "free -m; set state.memory, or give the machine more memory, then start the node again"
+    NO_MEMORY = 10 "free -m; lower state.memory, or give the machine more memory, then start the node again"
     /// A part of the path is a file.
     NOT_A_FOLDER = 10 "ls -ld {parent}; it must be a folder: check the path in the settings"
     /// The file system cannot sync folders.
