@@ -26,6 +26,7 @@ use node::offline::audit::AuditProgress;
 use node::offline::backup::{BackupFolder, rebuild};
 use node::state::backup::{self, BackupHead};
 use proto::v1::Reason;
+use runtime::require_owner;
 use serde_json::json;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -83,6 +84,12 @@ pub enum BackupCommand {
 }
 
 pub fn run(command: BackupCommand) -> Result<Exit> {
+    if let BackupCommand::Run(service::RunArgs { out, .. })
+    | BackupCommand::Save { out, .. }
+    | BackupCommand::Log { out, .. } = &command
+    {
+        require_owner(out)?;
+    }
     match command {
         BackupCommand::Run(args) => block_on(service::run(&args)),
         BackupCommand::Save { nodes, out, changes } => block_on(save::save(&nodes, &out, changes)),

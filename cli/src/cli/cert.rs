@@ -9,6 +9,9 @@ use client::Keyring;
 use client::trust::{Job, Name, Office};
 use i18n::relayed::CONNECTION;
 use node::trust::issue::{self, Authority, DAY, from_now};
+use runtime::require_owner;
+use rustix::fs::Mode;
+use rustix::process::umask;
 use std::path::{Path, PathBuf};
 
 /// The validity of an authority, in days.
@@ -100,6 +103,8 @@ pub fn run(command: CertCommand) -> Result<Exit, CliError> {
             let certificate =
                 authority.issue(&names, &hosts, &key, from_now(days * DAY)).map_err(from_issue)?;
             let path = request.with_extension("crt");
+            // A certificate is public, and its holder may be another user.
+            umask(Mode::WGRP | Mode::WOTH);
             files::write(&path, &certificate)?;
             show::line(path.display());
             show::line(tr!("fingerprint: {}", issue::fingerprint(&key)));
@@ -202,6 +207,7 @@ fn file_stem(name: &Name) -> String {
 }
 
 fn request(name: &Name, folder: &Path) -> Result<(), CliError> {
+    require_owner(folder)?;
     let file = file_stem(name);
     let fingerprint = issue::request(folder, &file, name).map_err(|error| {
         let key = folder.join(format!("{file}.key"));

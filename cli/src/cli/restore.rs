@@ -6,12 +6,12 @@ use super::cluster::member;
 use super::export::line::format_stamp;
 use crate::cli_error::{CliError, Exit, from_fault};
 use crate::show;
-use files::other_owner;
 use node::host::clock;
 use node::offline::backup::{Founder, NewCluster, RecoveryReport, restore};
 use node::raft::Member;
 use proto::v1;
-use std::path::{Path, PathBuf};
+use runtime::require_owner;
+use std::path::PathBuf;
 use std::time::Duration;
 
 const SPINNER_INTERVAL: Duration = Duration::from_millis(200);
@@ -59,7 +59,7 @@ pub struct FirstNode {
 }
 
 pub fn run(args: &RestoreArgs) -> Result<Exit, CliError> {
-    check_owner(&args.first.data_dir)?;
+    require_owner(&args.first.data_dir)?;
     let source = args.choice.source()?;
     args.choice.warn_of_unused_log(&source);
     let founder = Founder { used_index: args.choice.highest_index(), ..args.first.founder() };
@@ -79,7 +79,7 @@ pub fn run(args: &RestoreArgs) -> Result<Exit, CliError> {
 }
 
 pub fn recover(args: &Recover) -> Result<Exit, CliError> {
-    check_owner(&args.first.data_dir)?;
+    require_owner(&args.first.data_dir)?;
     let founder = args.first.founder();
     let (remains, new_cluster) =
         node::offline::backup::recover(&args.from, &founder, args.before_entry, !args.accept_loss)
@@ -187,14 +187,4 @@ impl FirstNode {
             self.data_dir.display()
         ));
     }
-}
-
-/// Refuses a directory of another user, because the node could not open the new files.
-pub fn check_owner(dir: &Path) -> Result<(), CliError> {
-    // A missing directory will be created by this user.
-    let Some(owner) = other_owner(dir) else { return Ok(()) };
-    let place = dir.display();
-    Err(CliError::new(Exit::NotAllowed, tr!("{place} belongs to another user, with number {}", place, owner))
-        .because(tr!("the node could not open the files that this user creates there"))
-        .next(tr!("the same command behind: sudo -u '#{}'", owner)))
 }

@@ -23,6 +23,7 @@ mod gateway;
 mod load;
 mod members;
 mod overview;
+mod owners;
 mod person;
 mod program;
 mod rankings;

@@ -10,16 +10,17 @@ const ROOT: u32 = 0;
 
 /// Refuses a file or folder of another user. Call it before the first write to a file or folder of a service.
 ///
-/// A path that does not exist yet belongs to the owner of the nearest folder above it. Root is no service, so root's files
-/// and folders are refused only if they exist and this user cannot write them.
+/// A path that does not exist yet belongs to the owner of the nearest folder above it. Users other than root are refused only
+/// where they cannot write, because a share may give all its files to one user.
 pub fn require_owner(path: &Path) -> Result<(), CliError> {
     let path = std::path::absolute(path).unwrap_or_default();
     let nearest = path.ancestors().find_map(|place| Some((place, place.metadata().ok()?.uid())));
     // The caller's next step reports a path that cannot be read.
     let Some((place, owner)) = nearest else { return Ok(()) };
     let user = rustix::process::geteuid().as_raw();
-    let is_usable = || place != path || access(place, Access::READ_OK | Access::WRITE_OK).is_ok();
-    if owner == user || (owner == ROOT && is_usable()) {
+    let may_write = user != ROOT && access(place, Access::READ_OK | Access::WRITE_OK).is_ok();
+    // A folder of root above a new path may be one of the system, which nobody must give away.
+    if owner == user || may_write || (owner == ROOT && place != path) {
         return Ok(());
     }
     Err(refusal(place, owner, user))

@@ -32,8 +32,8 @@ causes! {
     READ_ONLY = 10 "the disk can only be read, as after an error: dmesg | tail; mount it for writing, then start the node again"
     /// The file system can be written, but this process sees it read-only, as a service does outside of its folders.
     READ_ONLY_VIEW = 10 "the disk is sound, but this process may only read {parent}: the service writes only below /var/lib/gongji, unless ReadWritePaths= names the data directory (systemctl edit gongji)"
-    /// The node's user lacks the permission.
-    PERMISSION_DENIED = 10 "ls -ld {place}; give the node's user the right to write there"
+    /// The user lacks the permission. Often, root has created the file.
+    PERMISSION_DENIED = 10 "ls -ld {place}; the service's user must own its folder, and all files in it: sudo chown -R USER FOLDER"
     /// The process or the machine has too many open files.
     TOO_MANY_FILES = 10 "raise the limit of open files (LimitNOFILE= of systemd, ulimit -Hn), then start the node again"
     /// The system starts no further thread.

@@ -36,7 +36,7 @@ pub struct RunArgs {
     nodes: Nodes,
     /// The folder of the backups
     #[arg(long, value_name = "DIR")]
-    out: PathBuf,
+    pub(super) out: PathBuf,
     /// The days between two full backups. Those in between are differential
     #[arg(long, value_name = "DAYS", default_value_t = 7, value_parser = clap::value_parser!(u16).range(1..))]
     full_every: u16,

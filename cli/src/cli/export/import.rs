@@ -5,7 +5,7 @@
 
 use super::chain::{self, ChainedExport};
 use super::line::{ExportLine, LineError, malformed, read};
-use crate::cli::restore::{FirstNode, check_owner};
+use crate::cli::restore::FirstNode;
 use crate::cli_error::{CliError, Exit, OfflineError, from_fault};
 use crate::json;
 use crate::show;
@@ -17,11 +17,12 @@ use node::wire;
 use node::wire::json::Malformed;
 use prost_types::Timestamp;
 use proto::v1;
+use runtime::require_owner;
 use serde_json::{Value, json};
 use std::path::PathBuf;
 
 pub fn run(files: &[PathBuf], first: &FirstNode) -> Result<Exit, CliError> {
-    check_owner(&first.data_dir)?;
+    require_owner(&first.data_dir)?;
     let exports = chain::check(files)?;
     let last = exports.last().ok_or_else(|| CliError::usage(tr!("there is no export")))?;
     for ChainedExport { file, valid_until, until, .. } in &exports {
