@@ -8,22 +8,19 @@ mod nodes;
 mod prune;
 mod save;
 mod service;
+mod verify;
 
-pub use choice::{Choice, parse_time};
+pub use choice::{Choice, archived_indexes, parse_time};
 
 use super::block_on;
 use super::export::line::format_stamp;
 use crate::cli_error::{CliError, Exit, from_fault};
-use crate::remote::audit;
 use crate::remote::connect::{Connection, Nodes, status_error};
 use crate::show::{self, Output};
-use crate::temp_dir::TempDir;
 use anyhow::Result;
-use folder::scratch_parents;
 use futures::{Stream, TryStreamExt};
 use ledger::Stamp;
-use node::offline::audit::AuditProgress;
-use node::offline::backup::{BackupFolder, rebuild};
+use node::offline::backup::BackupFolder;
 use node::state::backup::{self, BackupHead};
 use proto::v1::Reason;
 use runtime::require_owner;
@@ -72,7 +69,7 @@ pub enum BackupCommand {
         #[arg(short, long, value_enum, default_value = "table")]
         output: Output,
     },
-    /// Restores a backup into a temporary folder, and audits its ledger
+    /// Restores a backup into a temporary folder, and audits its ledger. Of a folder, it checks the newest backup of each cluster
     Verify {
         #[command(flatten)]
         choice: Choice,
@@ -95,9 +92,7 @@ pub fn run(command: BackupCommand) -> Result<Exit> {
         BackupCommand::Save { nodes, out, changes } => block_on(save::save(&nodes, &out, changes)),
         BackupCommand::Log { nodes, out } => block_on(archive::log(&nodes, &out)),
         BackupCommand::Inspect { from, output } => Ok(inspect(&from, output)?),
-        BackupCommand::Verify { choice, scratch } => {
-            Ok(verify(&choice, scratch, &tr!("--scratch with a folder on a disk"))?)
-        }
+        BackupCommand::Verify { choice, scratch } => Ok(verify::run(&choice, scratch.as_deref())?),
     }
 }
 
@@ -114,6 +109,7 @@ fn inspect(from: &Path, output: Output) -> Result<Exit, CliError> {
         return Ok(Exit::Done);
     }
     let folder = BackupFolder::read(from).map_err(from_fault)?;
+    integrity::check_readable(from, &folder)?;
     folder.damaged.iter().for_each(show::warning);
     for (path, head) in &folder.backups {
         let last_index = folder.plan_from_backup(path, head, None).map_or(head.index, |source| source.until);
@@ -139,13 +135,17 @@ fn inspect(from: &Path, output: Output) -> Result<Exit, CliError> {
             .next(format!("ls -l {}", from.display())));
     };
     if let Some((first, last)) = folder.gap(&newest) {
-        show::warning(tr!(
+        let message = tr!(
             "log entries {from} to {until} are missing in {place}, and later ones are there",
             first,
             last,
             from.display()
-        ));
+        );
+        return Err(
+            CliError::new(Exit::Differs, message).next(format!("gongji backup run --out {}", from.display()))
+        );
     }
+    integrity::check_heads(from, &folder, None)?;
     if output == Output::Table {
         show::next_step(tr!(
             "gongji backup verify --from {}, because only the heads of the files were read",
@@ -153,23 +153,6 @@ fn inspect(from: &Path, output: Output) -> Result<Exit, CliError> {
         ));
     }
     Ok(Exit::Done)
-}
-
-/// `without_room` is the next step if there is no place for the temporary folder.
-fn verify(choice: &Choice, scratch: Option<PathBuf>, without_room: &str) -> Result<Exit, CliError> {
-    let source = choice.or_last_written()?.source()?;
-    let parents = scratch.map_or_else(|| scratch_parents(&source.path), |parent| vec![parent]);
-    let scratch = TempDir::new(SCRATCH_NAME, &parents).map_err(|error| error.next(without_room))?;
-    let state = rebuild(&source, scratch.path()).map_err(from_fault)?;
-    let report = node::offline::audit::audit(&state, source.backup.node, &AuditProgress::default());
-    state.close();
-    let report = report.map_err(|error| CliError::new(Exit::InputOutput, error.to_string()).next("df -h"))?;
-    show::line(describe(&source.backup));
-    if !source.archives.is_empty() {
-        show::line(tr!("  and the log to index {}", source.until));
-    }
-    show::line(audit::render(&report));
-    Ok(if report.findings.is_empty() { Exit::Done } else { Exit::Differs })
 }
 
 /// Describes a backup.

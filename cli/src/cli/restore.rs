@@ -61,8 +61,7 @@ pub struct FirstNode {
 pub fn run(args: &RestoreArgs) -> Result<Exit, CliError> {
     require_owner(&args.first.data_dir)?;
     let source = args.choice.source()?;
-    args.choice.warn_of_unused_log(&source);
-    let founder = Founder { used_index: args.choice.highest_index(), ..args.first.founder() };
+    let founder = Founder { used_index: args.choice.highest_index()?, ..args.first.founder() };
     let bar = show::progress_bar("{spinner} {elapsed}  {msg}");
     bar.set_message(tr!("restoring {}", source.path.display()));
     bar.enable_steady_tick(SPINNER_INTERVAL);

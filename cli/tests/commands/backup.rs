@@ -91,6 +91,37 @@ async fn a_damaged_backup_is_replaced_and_never_passes_for_fresh() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_backup_of_a_rehearsal_does_not_stand_in_for_that_of_the_real_cluster() {
+    let (dir, real) = start_single_node().await;
+    let folder = dir.path().join("backups");
+    fs::create_dir(&folder).expect("a folder");
+    let save = ["backup", "save", "--out", text(&folder)];
+    let verify = ["backup", "verify", "--from", text(&folder)];
+    real.gongji(save).await.done("saved ");
+    let older = files(&folder, "backup").remove(0);
+    real.register_areas(1).await;
+    real.gongji(save).await.done("saved ");
+    real.node.shutdown().await;
+    let newest = files(&folder, "backup").remove(1);
+    let rehearsal = crate::restore::start(dir.path(), NODE + 1, &["restore", "--from", text(&folder)]).await;
+    let saved = rehearsal.gongji(save).await.done("saved ");
+    rehearsal.node.shutdown().await;
+    let id = saved.out.split_once("  cluster ").and_then(|(_, rest)| rest.split_once(',')).expect("an id").0;
+
+    let output = gongji(verify).await.done("not checked: the older backups");
+    assert_eq!(output.out.matches("invariants hold").count(), 2, "{output:?}");
+    fs::write(older, "").expect("emptied");
+    gongji(verify).await.failed(8, "is damaged, or lacks its full backup");
+    fs::remove_file(files(&folder, "backup").remove(0)).expect("removed");
+    let mut bytes = fs::read(&newest).expect("a backup");
+    let index = bytes.len() - 100;
+    bytes[index] ^= 4;
+    fs::write(&newest, bytes).expect("written");
+    gongji(verify).await.failed(8, text(&newest));
+    gongji([&verify[..], &["--cluster", id]].concat()).await.done("not checked: cluster ");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_archive_goes_on_behind_a_gap_once_there_is_a_newer_backup() {
     let dir = tempfile::tempdir().expect("a folder");
     let folder = dir.path().join("backups");

@@ -112,8 +112,7 @@ async fn inspect_names_a_gap_and_what_it_has_not_read() {
     assert!(whole.out.contains("only the heads") && !whole.err.contains("missing"), "{whole:?}");
     let archives = files(&folder, "log");
     fs::remove_file(&archives[archives.len() - 2]).expect("removed");
-    let with_gap = inspect().await;
-    assert!(with_gap.err.contains("are missing in"), "{with_gap:?}");
+    inspect().await.failed(8, "are missing in");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -2,8 +2,9 @@
 
 use crate::backup::files;
 use crate::family::{DAUGHTER, FATHER, HOSPITAL, bind, populate, yuan};
+use crate::owners::unprivileged;
 use crate::program::{
-    CommandOutput, HANG_TIMEOUT, gongji, run, start_single_node, text, wait_until, with_addresses,
+    CommandOutput, HANG_TIMEOUT, gongji, start_single_node, text, wait_until, with_addresses,
 };
 use crate::single_node::{NODE, SingleNode, address, member, settings};
 use client::{Caller, Client, Error, Reason, v1};
@@ -157,9 +158,58 @@ async fn a_folder_without_the_log_of_the_backup_is_not_taken_for_an_empty_log() 
             .await
             .failed(4, "no log of");
     }
-    let output = restore("short", &older).await.done("new cluster ");
-    assert!(output.err.contains("later log entries lie beside this backup"), "{output:?}");
-    assert_eq!(restore("whole", &folder).await.done(&format!("up to log index {archived}\n")).err, "");
+    for (name, log) in [("with an older copy", &older), ("whole", &folder)] {
+        assert_eq!(restore(name, log).await.done(&format!("up to log index {archived}\n")).err, "");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_file_of_a_backup_is_restored_with_all_that_lies_beside_it() {
+    let (dir, old) = start_single_node().await;
+    let dir = dir.path();
+    let backup = save(&old, dir).await;
+    let archived = register(&old, "320100").await;
+    old.gongji(["backup", "log", "--out", text(dir)]).await.done("log entries ");
+    std::fs::write(dir.join("node.log"), "no archive").expect("written");
+    let restore = async |name: &str, more: &[&str]| {
+        create(
+            &with_addresses(NODE + 1, &dir.join(name)),
+            &[&["restore", "--from", text(&backup)], more].concat(),
+        )
+        .await
+    };
+    assert_eq!(restore("whole", &[]).await.done(&format!("up to log index {archived}\n")).err, "");
+    gongji(["backup", "verify", "--from", text(&backup)]).await.done(&format!("at index {archived},"));
+
+    register(&old, "320200").await;
+    old.gongji(["backup", "save", "--out", text(&dir.join("b.backup"))]).await.done("saved ");
+    old.node.shutdown().await;
+    restore("short", &[]).await.failed(8, "b.backup is a later backup");
+    restore("short", &["--until", &archived.to_string()]).await.done("new cluster ");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_restore_does_not_end_at_the_time_of_a_clock_that_was_ahead() {
+    let (dir, old) = start_single_node().await;
+    let dir = dir.path();
+    let minutes = |count: u64| Duration::from_secs(60 * count);
+    save(&old, dir).await;
+    let began = old.now();
+    old.later(minutes(30));
+    register(&old, "320100").await;
+    old.clock.set_offset_ms(0);
+    old.done(old.national().set_time_back()).await;
+    let wanted = register(&old, "320200").await;
+    old.later(minutes(20));
+    let mistake = register(&old, "320300").await;
+    old.gongji(["backup", "log", "--out", text(dir)]).await.done("log entries ");
+    old.node.shutdown().await;
+
+    let time = prost_types::Timestamp::from(began + minutes(10)).to_string();
+    let new = with_addresses(NODE + 1, &dir.join("new"));
+    let output = create(&new, &["restore", "--from", text(dir), "--until", &time]).await;
+    let is_advised = |index| output.err.contains(&format!("set back: --until {index};"));
+    assert!(output.code == 2 && (wanted..mistake).any(is_advised), "{output:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -195,27 +245,25 @@ async fn after_a_restore_on_a_clock_that_was_ahead_the_indexes_still_grow() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_folder_of_a_backup_that_cannot_be_listed_is_named() {
+async fn a_folder_of_a_backup_that_cannot_be_listed_is_an_error() {
     let (dir, old) = start_single_node().await;
     let folder = dir.path().join("backups");
     std::fs::create_dir(&folder).expect("a folder");
     let backup = save(&old, &folder).await;
     old.node.shutdown().await;
 
-    let is_root = rustix::process::geteuid().is_root();
-    let mut command = tokio::process::Command::new(if is_root { "setpriv" } else { "env" });
-    if is_root {
-        // With its capabilities, root lists any folder.
-        command.args(["--bounding-set=-all", "--inh-caps=-all"]);
-    }
     let node = format!("{}=127.0.0.1:1,127.0.0.1:2", NODE + 1);
-    command.args([env!("CARGO_BIN_EXE_gongji"), "restore", "--lang", "en", "--node", &node]);
-    command.args(["--from", text(&backup), "--data-dir", text(&dir.path().join("restored"))]);
+    let new = dir.path().join("restored");
     std::fs::set_permissions(&folder, Permissions::from_mode(0o100)).expect("a mode");
-    let output = run(command).await;
+    let restored =
+        unprivileged(&["restore", "--from", text(&backup), "--node", &node, "--data-dir", text(&new)]).await;
+    let verified =
+        unprivileged(&["backup", "verify", "--from", text(&backup), "--scratch", text(dir.path())]).await;
     std::fs::set_permissions(&folder, Permissions::from_mode(0o700)).expect("a mode");
-    let output = output.done("new cluster ");
-    assert!(output.err.contains(&format!("{} cannot be listed", folder.display())), "{output:?}");
+    for output in [restored, verified] {
+        output.failed(10, &format!("list folder failed at {}", folder.display()));
+    }
+    assert!(!new.exists());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

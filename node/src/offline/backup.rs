@@ -122,25 +122,36 @@ pub struct RestorePlan {
     pub until: u64,
 }
 
+/// The place of a time among the archived entries. After a wrong clock, their timestamps go back.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct TimeInLog {
+    /// The index of the first entry after the time.
+    pub first_after: Option<u64>,
+    /// The index of the last entry up to the time.
+    pub last_until: Option<u64>,
+}
+
 impl RestorePlan {
-    /// The index of the first archived entry after a time. Fails if an archive up to there cannot be read.
-    pub fn first_entry_after(&self, time: Stamp) -> Result<Option<u64>, Fault> {
-        let mut first = None;
+    /// Finds a time in the archives. Fails if an archive up to the first later entry cannot be read.
+    pub fn find_time(&self, time: Stamp) -> Result<TimeInLog, Fault> {
+        let mut found = TimeInLog::default();
         for (path, head) in &self.archives {
+            let is_passed = found.first_after.is_some();
             let visit = |index, bytes: &[u8]| {
-                if index > self.backup.index
-                    && Batch::from_bytes(Bytes::copy_from_slice(bytes)).stamp() > Some(time)
-                {
-                    first.get_or_insert(index);
+                match Batch::from_bytes(Bytes::copy_from_slice(bytes)).stamp() {
+                    Some(stamp) if stamp <= time => found.last_until = found.last_until.max(Some(index)),
+                    Some(_) if index > self.backup.index => _ = found.first_after.get_or_insert(index),
+                    _ => {}
                 }
                 Ok(())
             };
-            read_archive(path, visit).map_err(|fault| stop_before_damage(fault, head.from - 1))?;
-            if first.is_some() {
-                break;
+            match read_archive(path, visit) {
+                // A restore to an earlier time does not need this archive.
+                Err(Fault::Corrupt { .. }) if is_passed => {}
+                read => read.map_err(|fault| stop_before_damage(fault, head.from - 1))?,
             }
         }
-        Ok(first)
+        Ok(found)
     }
 }
 

@@ -1,35 +1,36 @@
 //! Chooses the files that a restore reads. It never stops short of what the folder once had, unless it is told to.
 
 use super::describe;
-use super::integrity::{NamedFile, known_files};
+use super::integrity::{check_readable, known_files};
 use crate::cli::export::line::format_stamp;
 use crate::cli_error::{CliError, Exit, from_fault};
 use crate::show;
 use ledger::Stamp;
-use node::offline::backup::{BackupFolder, RestorePlan};
+use node::offline::backup::{BackupFolder, RestorePlan, TimeInLog};
 use node::state::backup::{self, BackupHead};
-use std::path::PathBuf;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
 
 /// The state to restore: a backup, and the last archived log entry to apply.
 #[derive(Clone, Debug, clap::Args)]
 pub struct Choice {
-    /// A backup, or a folder with backups. Then the newest one is used, with the log archived since
+    /// A backup, or a folder whose newest backup is used. The log archives in the same folder continue it
     #[arg(long, value_name = "FILE|DIR")]
-    from: PathBuf,
-    /// The folder with the log archives, if --from is a file
+    pub(super) from: PathBuf,
+    /// Another folder with log archives
     #[arg(long, value_name = "DIR")]
     log: Option<PathBuf>,
     /// The last log index to restore, or a time in Beijing such as 2027-01-01T09:30:00 [default: all that is there]
     #[arg(long, value_name = "INDEX|TIME", value_parser = until)]
-    until: Option<Until>,
+    pub(super) until: Option<Until>,
     /// The id of the cluster, if the folder has backups of several
     #[arg(long, value_name = "ID")]
-    cluster: Option<String>,
+    pub(super) cluster: Option<String>,
 }
 
 /// The end of a restore.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Until {
+pub(super) enum Until {
     Index(u64),
     Time(Stamp),
 }
@@ -51,21 +52,22 @@ pub fn parse_time(text: &str) -> Option<Stamp> {
 }
 
 impl Choice {
-    /// A backup without any log.
-    pub(super) fn of_file(from: PathBuf) -> Choice {
-        Choice { from, log: None, until: None, cluster: None }
+    /// The same choice for one cluster.
+    pub(super) fn of_cluster(&self, cluster: &str) -> Choice {
+        Choice { cluster: Some(cluster.into()), ..self.clone() }
     }
 
     /// The files for this choice.
     pub fn source(&self) -> Result<RestorePlan, CliError> {
-        let mut folder = self.read_folders()?;
+        let all = self.read_folders()?;
+        let mut folder = all.clone();
         if self.from.is_dir() {
             self.check_newest_cluster(&folder)?;
             self.choose_cluster(&mut folder)?;
+            folder.damaged.iter().for_each(show::warning);
         } else {
             folder.backups = vec![(self.from.clone(), backup::backup_head(&self.from).map_err(from_fault)?)];
         }
-        folder.damaged.iter().for_each(show::warning);
         let Some(longest) = folder.plan_restore(None) else {
             return Err(CliError::new(
                 Exit::NotFound,
@@ -75,7 +77,7 @@ impl Choice {
         };
         self.check_log_folder(&longest.backup.cluster)?;
         let index = match self.until {
-            None => return self.check_complete(&folder, &longest).map(|()| longest),
+            None => return self.check_complete(&all, &longest).map(|()| longest),
             Some(Until::Index(index)) => index,
             Some(Until::Time(time)) => self.index_at(&folder, time)?,
         };
@@ -91,21 +93,16 @@ impl Choice {
             return Ok(());
         }
         let message = tr!("there is no log of cluster {cluster} in {place}", cluster, log.display());
-        Err(CliError::new(Exit::NotFound, message)
-            .next(tr!("--log with the folder of its archives; or leave --log out, and give up everything after the backup")))
+        Err(CliError::new(Exit::NotFound, message).next(tr!("--log with the folder of its archives")))
     }
 
     /// The highest log index of any cluster in the files beside the chosen ones.
-    ///
-    /// If a folder cannot be listed, [`Choice::source`] fails. For that of a single file, [`Choice::warn_of_unused_log`] warns.
-    pub fn highest_index(&self) -> u64 {
-        let beside = (!self.from.is_dir()).then(|| files::folder_of(&self.from));
-        let folders = self.folders().map(PathBuf::as_path).chain(beside);
-        folders
-            .flat_map(|folder| known_files(folder).unwrap_or_default())
-            .map(|file| file.index)
-            .max()
-            .unwrap_or(0)
+    pub fn highest_index(&self) -> Result<u64, CliError> {
+        let mut highest = 0;
+        for folder in self.folders() {
+            highest = archived_indexes(folder)?.into_values().fold(highest, u64::max);
+        }
+        Ok(highest)
     }
 
     /// The last log index up to a time. Only a later entry proves that none is missing.
@@ -118,14 +115,32 @@ impl Choice {
             )
             .next(format!("gongji backup inspect {}", self.from.display())));
         };
-        let first_later = plan.first_entry_after(time).map_err(from_fault)?;
-        if first_later.is_none() {
+        let TimeInLog { first_after, last_until } = plan.find_time(time).map_err(from_fault)?;
+        let Some(index) = first_after.map(|index| index - 1) else {
             self.check_complete(folder, &plan)?;
+            return Err(CliError::new(
+                Exit::NotFound,
+                tr!("the archived log ends before {time}", format_stamp(time)),
+            )
+            .next(tr!("to restore all of it: --until {index}", plan.until)));
+        };
+        match last_until.filter(|last| *last > index) {
+            None => Ok(index),
+            Some(last) => Err(CliError::usage(tr!(
+                "the log passes {time} more than once, because a clock was wrong",
+                format_stamp(time)
+            ))
+            .because(tr!(
+                "it does so first after log index {first}, and is before that time again at {last}",
+                index,
+                last
+            ))
+            .next(tr!(
+                "if a clock was ahead, and was set back: --until {last}; if one was behind: --until {first}",
+                last,
+                index
+            ))),
         }
-        first_later.map(|index| index - 1).ok_or_else(|| {
-            CliError::new(Exit::NotFound, tr!("the archived log ends before {time}", format_stamp(time)))
-                .next(tr!("to restore all of it: --until {index}", plan.until))
-        })
     }
 
     /// Fails if the folder has had later entries than a plan reaches.
@@ -144,12 +159,17 @@ impl Choice {
             );
             return Err(CliError::new(Exit::Differs, message).next(next));
         }
+        let is_later = |cluster: &str, index: u64| cluster == plan.backup.cluster && index > plan.until;
+        if let Some((path, _)) = folder.backups.iter().rfind(|(_, head)| is_later(&head.cluster, head.index))
+        {
+            let message =
+                tr!("{file} is a later backup, with log entries after {index}", path.display(), plan.until);
+            let next = tr!("--from with that file; or give up these entries: --until {}", plan.until);
+            return Err(CliError::new(Exit::Differs, message).next(next));
+        }
         for path in self.folders() {
-            let mut files = known_files(path)?;
-            files.retain(|file| {
-                file.cluster == plan.backup.cluster && (file.is_archive() || self.from.is_dir())
-            });
-            if let Some(file) = files.iter().find(|file| file.index > plan.until) {
+            let files = known_files(path)?;
+            if let Some(file) = files.iter().find(|file| is_later(&file.cluster, file.index)) {
                 let message = tr!(
                     "{file} is damaged or missing, and had log entries after {index}",
                     file.path.display(),
@@ -162,7 +182,7 @@ impl Choice {
     }
 
     /// Fails if an earlier cluster would stand in for one that has lost its backups.
-    fn check_newest_cluster(&self, folder: &BackupFolder) -> Result<(), CliError> {
+    pub(super) fn check_newest_cluster(&self, folder: &BackupFolder) -> Result<(), CliError> {
         let Some(newest) = known_files(&self.from)?.into_iter().max_by_key(|file| file.index) else {
             return Ok(());
         };
@@ -170,37 +190,13 @@ impl Choice {
         if has_backup || self.cluster.is_some() || folder.backups.is_empty() {
             return Ok(());
         }
-        let message =
-            tr!("the folder has files of cluster {cluster}, but no intact backup of it", newest.cluster);
-        Err(CliError::new(Exit::Differs, message)
-            .next(tr!("use another copy of the folder; or choose an earlier cluster: --cluster ID")))
+        Err(no_intact_backup(&newest.cluster))
     }
 
-    /// Tells of the archives that lie beside a single backup, and are not used. Those in `--log` may be an older copy.
-    pub fn warn_of_unused_log(&self, plan: &RestorePlan) {
-        if self.from.is_dir() {
-            return;
-        }
-        let beside = files::folder_of(&self.from);
-        let Ok(files) = known_files(beside) else {
-            return show::warning(tr!(
-                "{folder} cannot be listed, so the log archives and later backups in it are left out",
-                beside.display()
-            ));
-        };
-        let is_later = |file: &NamedFile| {
-            file.cluster == plan.backup.cluster && file.is_archive() && file.index > plan.until
-        };
-        if self.until.is_none() && files.iter().any(is_later) {
-            show::warning(tr!(
-                "later log entries lie beside this backup, and are restored only with --log {folder}",
-                beside.display()
-            ));
-        }
-    }
-
-    fn folders(&self) -> impl Iterator<Item = &PathBuf> {
-        self.log.iter().chain(self.from.is_dir().then_some(&self.from))
+    /// The folder of `--from`, and that of `--log`.
+    fn folders(&self) -> impl Iterator<Item = &Path> {
+        let own = if self.from.is_dir() { &self.from } else { files::folder_of(&self.from) };
+        self.log.as_deref().into_iter().chain([own])
     }
 
     /// Leaves only the backups of one cluster. A rehearsal's cluster looks like the successor of the real one, so no rule can
@@ -219,26 +215,18 @@ impl Choice {
         Err(error.next("--cluster ID"))
     }
 
-    /// The same choice, with the cluster of the last backup that was written unless it names one.
-    pub(super) fn or_last_written(&self) -> Result<Choice, CliError> {
-        let folder = self.read_folders()?;
-        if self.from.is_dir() {
-            self.check_newest_cluster(&folder)?;
-        }
-        let last = folder.backups.into_iter().max_by_key(|(_, head)| head.written);
-        Ok(Choice { cluster: self.cluster.clone().or(last.map(|(_, head)| head.cluster)), ..self.clone() })
-    }
-
     /// The backups and archives in the folders of `--log` and `--from`.
-    fn read_folders(&self) -> Result<BackupFolder, CliError> {
+    pub(super) fn read_folders(&self) -> Result<BackupFolder, CliError> {
         let mut all = BackupFolder::default();
         for path in self.folders() {
             let folder = BackupFolder::read(path).map_err(from_fault)?;
+            check_readable(path, &folder)?;
             all.backups.extend(folder.backups);
             all.archives.extend(folder.archives);
             all.damaged.extend(folder.damaged);
         }
         all.backups.sort_by_cached_key(|(_, head)| (head.cluster.clone(), head.index));
+        all.archives.sort_by_cached_key(|(_, head)| (head.cluster.clone(), head.from, head.until));
         Ok(all)
     }
 
@@ -249,4 +237,18 @@ impl Choice {
         let message = tr!("no backup in {place} can be restored to log index {until}", place, until);
         CliError::new(Exit::NotFound, message).next(next)
     }
+}
+
+/// The error for a cluster of which a folder has only archives or damaged backups.
+pub(super) fn no_intact_backup(cluster: &str) -> CliError {
+    let message = tr!("the folder has files of cluster {cluster}, but no intact backup of it", cluster);
+    CliError::new(Exit::Differs, message)
+        .next(tr!("use another copy of the folder; or choose an earlier cluster: --cluster ID"))
+}
+
+/// The last log index of each cluster that a folder has, or has had, by the names of its files.
+pub fn archived_indexes(folder: &Path) -> Result<BTreeMap<String, u64>, CliError> {
+    let mut files = known_files(folder)?;
+    files.sort_by_key(|file| file.index);
+    Ok(files.into_iter().map(|file| (file.cluster, file.index)).collect())
 }

@@ -3,7 +3,7 @@
 //! `CLUSTER.checked` lists the files that a restore to the present needs, as they were when they were last read.
 
 use super::folder::quarantine;
-use crate::cli_error::{CliError, from_fault};
+use crate::cli_error::{CliError, Exit, from_fault};
 use ledger::Stamp;
 use node::host::clock;
 use node::host::fault::Fault;
@@ -12,8 +12,9 @@ use node::offline::backup::{
 };
 use node::state::backup;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
+use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
@@ -73,6 +74,41 @@ pub(super) fn known_files(folder: &Path) -> Result<Vec<NamedFile>, CliError> {
         }
     }
     Ok(files)
+}
+
+/// The files that have the names which this program gives, but are missing from what was read of their folder.
+fn unusable_files(path: &Path, read: &BackupFolder) -> Result<Vec<NamedFile>, CliError> {
+    let backups = read.backups.iter().map(|(path, _)| path);
+    let usable: BTreeSet<&PathBuf> = backups.chain(read.archives.iter().map(|(path, _)| path)).collect();
+    let mut files = named_files(path)?;
+    files.retain(|file| !file.is_set_aside() && !usable.contains(&file.path));
+    Ok(files)
+}
+
+/// Fails if this user may not read a backup or an archive. The file would pass for a damaged one, and be given up.
+pub(super) fn check_readable(path: &Path, read: &BackupFolder) -> Result<(), CliError> {
+    let is_denied = |file: &NamedFile| {
+        fs::File::open(&file.path).is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied)
+    };
+    let Some(file) = unusable_files(path, read)?.into_iter().find(is_denied) else { return Ok(()) };
+    let user = rustix::process::geteuid().as_raw();
+    Err(CliError::new(Exit::NotAllowed, tr!("this user may not read {file}", file.path.display())).next(tr!(
+        "run the command as the owner of the backups; or, if this folder is a copy for a restore: sudo chown -R {user} {folder}",
+        user,
+        path.display()
+    )))
+}
+
+/// Fails if the head of a backup or an archive of a cluster, or of any cluster, is damaged.
+pub(super) fn check_heads(path: &Path, read: &BackupFolder, cluster: Option<&str>) -> Result<(), CliError> {
+    let is_damaged = |file: &NamedFile| {
+        // The service may have added the file since the folder was read.
+        read.damaged.iter().any(|fault| fault.to_string().contains(&*file.path.to_string_lossy()))
+            && cluster.is_none_or(|cluster| cluster == file.cluster)
+    };
+    let Some(file) = unusable_files(path, read)?.into_iter().find(is_damaged) else { return Ok(()) };
+    Err(CliError::new(Exit::Differs, tr!("{file} is damaged, or lacks its full backup", file.path.display()))
+        .next(tr!("take the file from another copy of the folder; or move it away, and gongji backup run fetches what a node still has")))
 }
 
 /// A file at the time when it was found intact.

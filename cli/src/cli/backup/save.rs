@@ -2,7 +2,8 @@
 
 use super::folder::{LockedFile, quarantine, touch};
 use super::nodes::{NodeResult, try_each_node};
-use super::{Choice, backup_error, blocking, describe, next_message, no_answer, verify};
+use super::verify::test_restore;
+use super::{backup_error, blocking, describe, next_message, no_answer};
 use crate::cli::export::file::Target;
 use crate::cli_error::{CliError, Exit, from_fault};
 use crate::remote::connect::{Connection, Nodes};
@@ -11,7 +12,7 @@ use files::{folder_of, with_suffix};
 use futures::stream::BoxStream;
 use futures::{StreamExt, TryStreamExt};
 use node::host::fault::Fault;
-use node::offline::backup::{BACKUP_EXTENSION, BackupFolder, CHANGES_EXTENSION};
+use node::offline::backup::{BACKUP_EXTENSION, BackupFolder, CHANGES_EXTENSION, RestorePlan};
 use node::state::backup::{self, BackupHead};
 use proto::v1;
 use std::path::{Path, PathBuf};
@@ -46,13 +47,10 @@ impl Proof {
             ));
             return Ok(());
         }
-        let choice = Choice::of_file(path.into());
+        let plan =
+            RestorePlan { path: path.into(), backup: head.clone(), archives: Vec::new(), until: head.index };
         let without_room = tr!("--out with a folder on a disk that has room");
-        if blocking(move || verify(&choice, None, &without_room)).await? != Exit::Done {
-            return Err(CliError::new(Exit::Differs, tr!("the audit of the backup has findings"))
-                .next("gongji audit"));
-        }
-        Ok(())
+        blocking(move || test_restore(&plan, None, &without_room)).await
     }
 }
 

@@ -1,0 +1,91 @@
+//! `gongji backup verify`: test restores, which change nothing.
+
+use super::choice::{Choice, no_intact_backup};
+use super::folder::scratch_parents;
+use super::integrity::{check_heads, named_files};
+use super::{SCRATCH_NAME, describe};
+use crate::cli_error::{CliError, Exit, from_fault};
+use crate::remote::audit;
+use crate::show;
+use crate::temp_dir::TempDir;
+use node::offline::audit::AuditProgress;
+use node::offline::backup::{BackupFolder, RestorePlan, rebuild};
+use std::collections::BTreeSet;
+use std::path::Path;
+
+pub(super) fn run(choice: &Choice, scratch: Option<&Path>) -> Result<Exit, CliError> {
+    let verify = |choice: &Choice| {
+        let plan = choice.source()?;
+        test_restore(&plan, scratch, &tr!("--scratch with a folder on a disk")).map(|()| plan)
+    };
+    if !choice.from.is_dir() || choice.until.is_some() {
+        return verify(choice).map(|_| Exit::Done);
+    }
+    let folder = choice.read_folders()?;
+    choice.check_newest_cluster(&folder)?;
+    if folder.backups.is_empty() || choice.cluster.is_some() {
+        name_unchecked(&folder, &[verify(choice)?]);
+        return check_heads(&choice.from, &folder, choice.cluster.as_deref()).map(|()| Exit::Done);
+    }
+
+    // A rehearsal's cluster looks like the successor of the real one, so no cluster stands in for another.
+    let mut clusters: BTreeSet<String> =
+        named_files(&choice.from)?.into_iter().map(|file| file.cluster).collect();
+    clusters.extend(folder.backups.iter().map(|(_, head)| head.cluster.clone()));
+    let mut checked = Vec::new();
+    for cluster in &clusters {
+        let has_backup = folder.backups.iter().any(|(_, head)| head.cluster == *cluster);
+        let verified =
+            if has_backup { verify(&choice.of_cluster(cluster)) } else { Err(no_intact_backup(cluster)) };
+        checked.push(verified.map_err(|error| {
+            clusters.iter().filter(|other| *other > cluster).fold(error, |error, other| {
+                error.because(tr!("not checked: cluster {cluster}, which --cluster chooses", other))
+            })
+        })?);
+    }
+    name_unchecked(&folder, &checked);
+    check_heads(&choice.from, &folder, None).map(|()| Exit::Done)
+}
+
+/// Restores into a temporary folder, and audits the ledger. `without_room` is the next step if there is no place for that.
+pub(super) fn test_restore(
+    plan: &RestorePlan,
+    scratch: Option<&Path>,
+    without_room: &str,
+) -> Result<(), CliError> {
+    let parents = scratch.map_or_else(|| scratch_parents(&plan.path), |parent| vec![parent.into()]);
+    let scratch = TempDir::new(SCRATCH_NAME, &parents).map_err(|error| error.next(without_room))?;
+    let state = rebuild(plan, scratch.path()).map_err(from_fault)?;
+    let report = node::offline::audit::audit(&state, plan.backup.node, &AuditProgress::default());
+    state.close();
+    let report = report.map_err(|error| CliError::new(Exit::InputOutput, error.to_string()).next("df -h"))?;
+    show::line(describe(&plan.backup));
+    if !plan.archives.is_empty() {
+        show::line(tr!("  and the log to index {}", plan.until));
+    }
+    show::line(audit::render(&report));
+    if report.findings.is_empty() {
+        return Ok(());
+    }
+    Err(CliError::new(Exit::Differs, tr!("the audit of the backup has findings")).next("gongji audit"))
+}
+
+/// Names the backups of a folder that these plans have not read.
+fn name_unchecked(folder: &BackupFolder, checked: &[RestorePlan]) {
+    for newest in folder.newest_backups() {
+        let Some(plan) = checked.iter().find(|plan| plan.backup.cluster == newest.cluster) else {
+            show::line(tr!("not checked: cluster {cluster}, which --cluster chooses", newest.cluster));
+            continue;
+        };
+        let older = folder.backups.iter().filter(|(path, head)| {
+            head.cluster == newest.cluster && *path != plan.path && !head.is_base_of(&plan.backup)
+        });
+        if let count @ 1.. = older.count() {
+            show::line(tr!(
+                "not checked: the older backups of cluster {cluster} ({count}), and the log between them; --from takes each file",
+                newest.cluster,
+                count
+            ));
+        }
+    }
+}
