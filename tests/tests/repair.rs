@@ -188,10 +188,17 @@ fn a_cluster_with_damage_in_every_directory_is_recovered_from_all_of_them() {
         let digest = cluster.converged().await.remove(0).digest;
         cluster.kill_all();
         let new = cluster.path().join("recovered").display().to_string();
-        let mut command =
-            ["recover", "--data-dir", &new, "--node", "32000002=127.0.0.1:1,127.0.0.1:2", "--accept-loss"]
-                .map(str::to_owned)
-                .to_vec();
+        let mut command = [
+            "recover",
+            "--data-dir",
+            &new,
+            "--node",
+            "32000002=127.0.0.1:1,127.0.0.1:2",
+            "--accept-loss",
+            "--no-backups",
+        ]
+        .map(str::to_owned)
+        .to_vec();
         for node_index in 0..3 {
             for next in [0, 40] {
                 flip_in(cluster, node_index, "gen-1/parts/", |length| {
@@ -205,7 +212,7 @@ fn a_cluster_with_damage_in_every_directory_is_recovered_from_all_of_them() {
             std::fs::remove_dir_all(cluster.nodes[node_index].data.join("journal")).expect("removed");
             command.extend(["--from".into(), cluster.nodes[node_index].data.display().to_string()]);
         }
-        let alone = program::run(&command[..8], b"");
+        let alone = program::run(&command[..9], b"");
         assert!(alone.code == Some(8) && alone.stderr.contains("another node's data directory"), "{alone:?}");
         let output = program::run(&command, b"");
         assert!(output.code == Some(0) && output.stdout.contains(&digest[..8]), "{digest}: {output:?}");

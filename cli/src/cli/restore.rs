@@ -1,7 +1,7 @@
 //! `gongji restore` and `gongji recover`: create a new cluster, from a backup or from the data of
 //! surviving nodes.
 
-use super::backup::Choice;
+use super::backup::{Choice, archived_indexes};
 use super::cluster::member;
 use super::export::line::format_stamp;
 use crate::cli_error::{CliError, Exit, from_fault};
@@ -10,7 +10,9 @@ use node::host::clock;
 use node::offline::backup::{Founder, NewCluster, RecoveryReport, restore};
 use node::raft::Member;
 use proto::v1;
+use provinces::NODE_IDS_PER_PROVINCE;
 use runtime::require_owner;
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -31,6 +33,12 @@ pub struct Recover {
     /// The data directory of a surviving node; repeat it for each. Stop the nodes first; the directories are not changed
     #[arg(long, value_name = "DIR", required = true)]
     from: Vec<PathBuf>,
+    /// The folder of the backups, or a folder with its newest file. The command refuses if the archived log goes further
+    #[arg(long, value_name = "DIR")]
+    log: Option<PathBuf>,
+    /// Go on without --log, because no backup is left that could be restored
+    #[arg(long, conflicts_with = "log")]
+    no_backups: bool,
     #[command(flatten)]
     first: FirstNode,
     /// Create the new cluster, and give up everything that only the lost nodes had. Without this
@@ -79,7 +87,17 @@ pub fn run(args: &RestoreArgs) -> Result<Exit, CliError> {
 
 pub fn recover(args: &Recover) -> Result<Exit, CliError> {
     require_owner(&args.first.data_dir)?;
-    let founder = args.first.founder();
+    // No node has applied an entry that panics, so no archive goes further.
+    let is_log_needed = args.log.is_none() && !args.no_backups && args.before_entry.is_none();
+    if is_log_needed && args.accept_loss {
+        return Err(CliError::usage(tr!(
+            "nothing was done: the archived log may go further than these nodes"
+        ))
+        .next(tr!("add --log with the folder of the backups; if none is left: --no-backups")));
+    }
+    let archived = args.log.as_deref().map(archived_indexes).transpose()?;
+    let used_index = archived.iter().flat_map(BTreeMap::values).copied().max().unwrap_or(0);
+    let founder = Founder { archived, used_index, ..args.first.founder() };
     let (remains, new_cluster) =
         node::offline::backup::recover(&args.from, &founder, args.before_entry, !args.accept_loss)
             .map_err(from_fault)?;
@@ -92,10 +110,15 @@ pub fn recover(args: &Recover) -> Result<Exit, CliError> {
             }
             None => tr!("if a majority of the voters can be started again, start them: then nothing is lost"),
         };
+        let next = if is_log_needed {
+            tr!("the same command with --accept-loss, and --log with the folder of the backups")
+        } else {
+            tr!("the same command with --accept-loss")
+        };
         return Err(CliError::usage(message)
             .because(better)
             .because(tr!("give all data directories that are left: the newest log counts, and each repairs the damage of the others"))
-            .next(tr!("the same command with --accept-loss")));
+            .next(next));
     };
     show::line(tr!("recovered the ledger up to log index {}", new_cluster.index));
     args.first.print(&new_cluster);
@@ -152,8 +175,8 @@ impl FirstNode {
             data_dir: self.data_dir.clone(),
             node,
             member,
-            used_index: 0,
             is_clock_right: self.clock_is_right,
+            ..Founder::default()
         }
     }
 
@@ -177,13 +200,55 @@ impl FirstNode {
             format_stamp(clock::now())
         ));
         show::line(tr!("new cluster {cluster} with one voter, {}", cluster, self.node.node));
-        show::line(tr!(
-            "  its autopilot is off, and its audit log is empty. Start it with the settings of the old nodes"
-        ));
-        show::next_step(tr!(
-            "gongji start --node {} --data-dir {}, then gongji cluster add-learner and promote for the others",
-            self.node.node,
-            self.data_dir.display()
-        ));
+        show::line(tr!("  its autopilot is off, and its audit log is empty"));
+        self.print_next_steps(&format_stamp(*complete_until));
+    }
+
+    /// The steps of `docs/restore.md`, with the values of this cluster.
+    fn print_next_steps(&self, lost_after: &str) {
+        let v1::Member { node, api_address: address, .. } = &self.node;
+        let data_dir = std::path::absolute(&self.data_dir).unwrap_or_else(|_| self.data_dir.clone());
+        let step = |number: u8, text: String, lines: &[String]| {
+            show::line(format!("{number}. {text}"));
+            lines.iter().for_each(|line| show::line(format!("     {line}")));
+        };
+        show::next_step(tr!("the steps of docs/restore.md"));
+        step(
+            1,
+            tr!("check these settings in /etc/gongji/node.toml, and start this node:"),
+            &[
+                format!("province = {}", node / NODE_IDS_PER_PROVINCE),
+                format!("incarnation = {}", node % NODE_IDS_PER_PROVINCE),
+                format!("data_dir = {data_dir:?}"),
+                "systemctl enable --now gongji".into(),
+            ],
+        );
+        step(
+            2,
+            tr!("tell every province:"),
+            &[
+                tr!(
+                    "The ledger was restored, and lacks what was decided after {time}. It runs at {address}.",
+                    lost_after,
+                    address
+                ),
+                tr!(
+                    "Start your node with a new id, and follow docs/catch-up.md up to gongji send report-caught-up."
+                ),
+            ],
+        );
+        step(
+            3,
+            tr!("add each other node once it runs, and promote those that vote:"),
+            &[
+                format!("gongji cluster add-learner --addr {address} --wait NODE=PEER_ADDR,API_ADDR"),
+                format!("gongji cluster promote --addr {address} NODE"),
+            ],
+        );
+        step(
+            4,
+            tr!("audit the ledger, and see which provinces are still catching up:"),
+            &[format!("gongji audit --addr {address}"), format!("gongji status --addr {address}")],
+        );
     }
 }

@@ -234,8 +234,10 @@ async fn after_a_restore_on_a_clock_that_was_ahead_the_indexes_still_grow() {
     second.node.shutdown().await;
 
     let survivor = dir.join((NODE + 1).to_string());
-    let ways: [&[&str]; 2] =
-        [&["restore", "--from", text(&folder)], &["recover", "--accept-loss", "--from", text(&survivor)]];
+    let ways: [&[&str]; 2] = [
+        &["restore", "--from", text(&folder)],
+        &["recover", "--accept-loss", "--no-backups", "--from", text(&survivor)],
+    ];
     for (node, way) in (NODE + 2..).zip(ways) {
         create(&refused, way).await.failed(2, "add --clock-is-right");
         let third = start(dir, node, &[way, &["--clock-is-right"]].concat()).await;
@@ -264,6 +266,32 @@ async fn a_folder_of_a_backup_that_cannot_be_listed_is_an_error() {
         output.failed(10, &format!("list folder failed at {}", folder.display()));
     }
     assert!(!new.exists());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_recovery_gives_up_nothing_that_the_archived_log_has() {
+    let dir = tempfile::tempdir().expect("a folder");
+    let dir = dir.path();
+    let [data, behind, folder] = ["node", "behind", "backups"].map(|name| dir.join(name));
+    std::fs::create_dir(&folder).expect("a folder");
+    let settings = with_addresses(NODE, &data);
+    SingleNode::with(settings.clone()).await.node.shutdown().await;
+    let copied = std::process::Command::new("cp").arg("-a").args([&data, &behind]).status();
+    assert!(copied.expect("cp runs").success());
+    let old = SingleNode::restart(settings).await;
+    register(&old, "320100").await;
+    old.gongji(["backup", "save", "--out", text(&folder)]).await.done("saved ");
+    old.node.shutdown().await;
+
+    let new = with_addresses(NODE + 1, &dir.join("new"));
+    let recover = async |from: &Path, more: &[&str]| {
+        create(&new, &[&["recover", "--accept-loss", "--from", text(from)], more].concat()).await
+    };
+    recover(&behind, &[]).await.failed(2, "add --log with the folder of the backups");
+    recover(&behind, &["--log", text(dir)]).await.failed(2, "has no file of cluster");
+    recover(&behind, &["--log", text(&folder)]).await.failed(2, "try: gongji restore");
+    let output = recover(&data, &["--log", text(&folder)]).await.done("recovered the ledger");
+    output.done("incarnation = 2\n").done(&format!("add-learner --addr {} ", new.listen_api));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -306,7 +334,7 @@ async fn the_loss_begins_by_the_clocks_and_not_by_a_ledger_time_that_is_ahead() 
     let ways: [&[&str]; 3] = [
         &["restore", "--from", text(&right)],
         &["restore", "--from", text(&folder)],
-        &["recover", "--accept-loss", "--from", text(&survivor)],
+        &["recover", "--accept-loss", "--no-backups", "--from", text(&survivor)],
     ];
     for (node, way) in (NODE + 1..).zip(ways) {
         let output =
@@ -386,7 +414,8 @@ async fn those_who_follow_are_told_of_a_restore_by_every_node_and_after_another_
     new.node.shutdown().await;
 
     let survivor = dir.join((NODE + 1).to_string());
-    let third = start(dir, NODE + 2, &["recover", "--accept-loss", "--from", text(&survivor)]).await;
+    let third =
+        start(dir, NODE + 2, &["recover", "--accept-loss", "--no-backups", "--from", text(&survivor)]).await;
     assert_reports_restore(&third.node, seen + 1, restored_index).await;
     assert_eq!(third.client.watch(restored_index + 1).next().await.expect("it goes on").index, first);
     third.node.shutdown().await;

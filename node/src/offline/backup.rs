@@ -41,7 +41,7 @@
 //!
 //! * [`state::backup`] has the format of the files.
 //! * `node/src/service/backup.rs` sends backups and log entries from a running node.
-//! * `docs/backup.md` has the commands.
+//! * `docs/restore.md` has the commands.
 
 mod recover;
 mod restores;
@@ -63,6 +63,7 @@ use state::backup::{
 };
 use state::batch::Batch;
 use state::{Entry, LogId, State, StateSettings, files};
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 /// The file extension of backups.
@@ -90,6 +91,8 @@ pub struct Founder {
     pub used_index: u64,
     /// True if the operator has checked this machine's clock, although the old log is ahead of it.
     pub is_clock_right: bool,
+    /// For a recovery: the last log index that the backups have of each cluster. None if there are no backups.
+    pub archived: Option<BTreeMap<String, u64>>,
 }
 
 /// A new cluster.

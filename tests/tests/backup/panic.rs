@@ -70,9 +70,10 @@ async fn survive_further_faults(machines: &mut Machines) {
     assert_balance(machines, VOTERS[2], "97.00");
     machines.kill(&[VOTERS[2]]);
 
-    for (number, command) in
-        [(3, "restore --from /srv/backup"), (4, "recover --from /var/lib/gongji/2 --accept-loss")]
-    {
+    for (number, command) in [
+        (3, "restore --from /srv/backup"),
+        (4, "recover --from /var/lib/gongji/2 --no-backups --accept-loss"),
+    ] {
         machines.kill(&[VOTERS[0]]);
         let node = format!("--data-dir /var/lib/gongji/{number} --node 1100000{number}");
         let line = format!("gongji {command} {node}=10.0.11.1:7700,10.0.11.1:7701");
@@ -112,7 +113,7 @@ fn a_bug_in_a_rule_stops_payments_only_until_the_procedure_is_done() {
             let line = format!("{line} --node 11000002=10.0.11.1:7700,10.0.11.1:7701 {flags}");
             tests::program::finish(machines.shell(VOTERS[0], &line), b"")
         };
-        let plain = recover("");
+        let plain = recover("--no-backups");
         let advice = format!("--before-entry {}", machines.entry);
         assert!(plain.code == Some(1) && plain.stderr.contains(&advice), "{plain:?}");
         let too_early = recover(&format!("--before-entry {last}"));

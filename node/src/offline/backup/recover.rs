@@ -133,10 +133,12 @@ fn recover_into(
     let newest_batch = entries.rev().map_while(|(_, entry)| entry).find_map(|entry| entry.batch().ok()?);
     last.index = last.index.max(covered);
     let committed = logs.iter().map(|log| log.committed()).chain([snapshot_index, covered]).max();
+    let cluster = newest.dir.cluster().map(wire::cluster_to_proto).unwrap_or_default();
+    check_archives(founder, &cluster, last.index)?;
     let truncated = survivors.iter().filter(|survivor| survivor.may_lack_entries());
     let report = RecoveryReport {
         node: newest.dir.node,
-        cluster: newest.dir.cluster().map(wire::cluster_to_proto).unwrap_or_default(),
+        cluster,
         last,
         time: newest_batch.and_then(|batch| batch.content().ok().map(|(stamp, _)| stamp)),
         committed: committed.unwrap_or(0).min(last.index),
@@ -189,6 +191,22 @@ fn recover_into(
     let founded =
         bootstrap(founder, data_dir, state, LogId { index: reached, ..last }, report.time, panicked_version)?;
     Ok((report, Some(founded)))
+}
+
+/// Fails if the backups have more of a cluster's log than the survivors, or may have.
+fn check_archives(founder: &Founder, cluster: &str, last: u64) -> Result<(), Fault> {
+    match founder.archived.as_ref().map(|archived| archived.get(cluster)) {
+        Some(None) => {
+            let what = format!("the folder of the backups has no file of cluster {cluster}");
+            Err(Fault::config(what, "--log with the folder of the backup service"))
+        }
+        Some(Some(archived)) if *archived > last => {
+            let what =
+                format!("the backups reach log index {archived}, and the data directories only {last}");
+            Err(Fault::config(what, "gongji restore, with the folder of the backups in --from"))
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Reads an entry that is to be left out. `applied` is the last one that a node is known to have applied.
