@@ -98,7 +98,7 @@ impl DataDir {
     pub fn open_for(path: &Path, node: u64, expected: Expected) -> Result<DataDir, Fault> {
         let version = match read_version(&path.join(VERSION))? {
             Some(version) => version,
-            None if expected == Expected::New => {
+            None if expected == Expected::New && !is_partly_restored(path) => {
                 let dir = DataDir::reserve(path, node)?;
                 dir.write_version(None)?;
                 return Ok(dir);
@@ -227,6 +227,12 @@ impl DataDir {
         *self.cluster.lock() = cluster;
         Ok(())
     }
+}
+
+/// True if an interrupted command has left a part of a ledger. An empty node in its place could pass for the restored one.
+fn is_partly_restored(path: &Path) -> bool {
+    path.join(UNFINISHED).exists()
+        && RESTORED_FILES.iter().any(|name| *name != UNFINISHED && path.join(name).exists())
 }
 
 /// Removes what an interrupted command has written.

@@ -253,3 +253,15 @@ fn a_copy_is_one_until_the_node_has_caught_up() {
         "the operator knows better"
     );
 }
+
+#[test]
+fn a_new_node_does_not_start_empty_in_place_of_an_interrupted_restore() {
+    let [restoring, starting] = [(); 2].map(|()| tempfile::tempdir().expect("a temporary folder"));
+    for dir in [&restoring, &starting] {
+        DataDir::reserve(dir.path(), 11_000_002).expect("an empty folder");
+    }
+    fs::create_dir(restoring.path().join("sm")).expect("a folder");
+    assert!(refused(restoring.path(), 11_000_002, Expected::New).contains("repeat the interrupted command"));
+    assert!(restoring.path().join("sm").exists());
+    new(starting.path(), 11_000_002);
+}
