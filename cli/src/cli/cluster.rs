@@ -262,13 +262,7 @@ async fn replace(nodes: &Nodes, lost: u64, member: &Member) -> Result<(), CliErr
     let operator = Operator::connect(nodes).await?;
     let members = operator.node.status().await?.nodes;
     let is_member = members.iter().any(|status| status.node == lost);
-    // A finished replacement looks like one with a mistyped id, unless the province still has its lost node.
-    let is_lost = |status: &v1::NodeStatus| {
-        status.node != new
-            && status.node / NODE_IDS_PER_PROVINCE == new / NODE_IDS_PER_PROVINCE
-            && matches!(status.role(), v1::Role::Down | v1::Role::Unreachable)
-    };
-    if !is_member && (members.iter().all(|status| status.node != new) || members.iter().any(is_lost)) {
+    if !is_member && members.iter().all(|status| status.node != new) {
         let text = tr!("node {lost} is not a member", lost);
         return Err(operator.node.call_error("replace")(proto::status::status(Reason::MemberUnknown, &text)));
     }
@@ -284,13 +278,9 @@ async fn replace(nodes: &Nodes, lost: u64, member: &Member) -> Result<(), CliErr
     }
     if is_member {
         operator.pass_on_eligibility(lost, new).await?;
-        operator.remove(lost).await?;
-    } else {
-        show::warning(tr!(
-            "this run has removed nothing; unless an earlier one has, check the id {lost}",
-            lost
-        ));
     }
+    // The leader knows a finished replacement from a mistyped id.
+    operator.remove(lost).await?;
     show::line(tr!("{} is no longer a member; its id is never used again", node_label(lost)));
     Ok(())
 }

@@ -130,11 +130,11 @@ async fn only_a_member_is_replaced_and_only_by_another_node() {
     let mistyped = cluster(&nodes[0], &["replace", "13000007", &words(&new)]).await;
     mistyped.failed(3, "13000007 is not a member");
     // The command is idempotent.
-    for is_repeated in [false, true] {
-        let output =
-            cluster(&nodes[0], &["replace", "13000001", &words(&new)]).await.done("is no longer a member");
-        assert_eq!(output.err.contains("has removed nothing"), is_repeated, "{output:?}");
+    for _ in 0..2 {
+        let output = cluster(&nodes[0], &["replace", "13000001", &words(&new)]).await;
+        assert_eq!(output.done("is no longer a member").err, "");
     }
+    cluster(&nodes[0], &["replace", "13000007", &words(&new)]).await.failed(3, "13000007 is not a member");
     let voters = status(&mut stub).await.nodes.into_iter().filter(|node| node.voter);
     assert_eq!(voters.map(|node| node.node).collect::<Vec<_>>(), [11_000_001, 12_000_001, 13_000_002]);
     shutdown(nodes.into_iter().chain([new])).await;

@@ -271,7 +271,14 @@ impl ClusterService {
         ChangeRequest { request: pb::RemoveRequest { node }, operator }: ChangeRequest<pb::RemoveRequest>,
     ) -> Result<pb::RemoveResponse, Status> {
         self.check_is_leader()?;
-        let raft_status = self.wait_for_status(node, |_| true).await?;
+        let raft_status = self.shared.consensus.status();
+        if !raft_status.members.contains_key(&node) {
+            // The answer to an earlier request may have been lost.
+            if !self.removed_members(&raft_status).await?.contains(&node) {
+                return Err(unknown_member(node));
+            }
+            return Ok(pb::RemoveResponse { index: raft_status.membership.map_or(0, |at| at.index) });
+        }
         if raft_status.voters.contains(&node) {
             let message = format!("node {0} votes: gongji cluster demote {0} first", node);
             return Err(status::status(Reason::MemberUnknown, &message));
