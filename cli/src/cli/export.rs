@@ -248,14 +248,25 @@ fn range(args: &ExportArgs, node: &Connection, reply: &v1::StatusResponse) -> Re
         );
         return Err(CliError::usage(message).next(format!("gongji status --addr {}", node.address)));
     }
-    if status.version != env!("CARGO_PKG_VERSION") {
-        show::warning(tr!(
-            "the node has version {}, this program {}: fields that only the node knows are left out",
-            status.version,
-            env!("CARGO_PKG_VERSION")
-        ));
-    }
+    check_version(&status.version)?;
     Ok(ExportRange { cluster: reply.cluster.clone(), from: args.from, until, digest: status.digest.clone() })
+}
+
+/// Refuses a node of a later version. The export would lack the fields that only the node knows.
+fn check_version(node: &str) -> Result<(), CliError> {
+    let numbers =
+        |version: &str| version.split('.').map_while(|part| part.parse().ok()).collect::<Vec<u64>>();
+    let own = env!("CARGO_PKG_VERSION");
+    if numbers(node) <= numbers(own) {
+        return Ok(());
+    }
+    let message = tr!(
+        "the node has version {}, this program {}: fields that only the node knows would be left out",
+        node,
+        own
+    );
+    Err(CliError::new(Exit::WrongCluster, message)
+        .next(tr!("install gongji {version} on this machine", node)))
 }
 
 /// The reason why an export ended early.
@@ -289,5 +300,17 @@ async fn copy(
         tokio::task::yield_now().await;
         bar.set_position(entry.index + 1 - plan.from);
         bar.set_message(tr!("{} transactions", export.lines));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_node_of_a_later_version_is_refused() {
+        let is_taken =
+            ["0.1.0", env!("CARGO_PKG_VERSION"), "99.0.0"].map(|version| check_version(version).is_ok());
+        assert_eq!(is_taken, [true, true, false]);
     }
 }
