@@ -1,4 +1,4 @@
-//! Runs the commands of `docs/backup.md` and of the procedures in `docs/operation.md`, word for word. They
+//! Runs the commands of the pages on backups and restores, and of the procedures in `docs/operation.md`, word for word. They
 //! must lose no acknowledged payment.
 
 mod panic;
@@ -16,9 +16,12 @@ use tests::program::{self, CommandOutput};
 
 const PAGE: &str = concat!(
     include_str!("../../docs/backup.md"),
+    include_str!("../../docs/replace-node.md"),
+    include_str!("../../docs/restore.md"),
     include_str!("../../docs/operation.md"),
     include_str!("../../docs/certificates.md")
 );
+const NEW_CLUSTER: &str = "Start the new cluster";
 const PERSON: &str = "6f9619ff-8b86-4011-b42d-00c04fc964ff";
 /// Two equal lines are two transactions.
 const CREDITS: &str = r#"{"caller":{"agency":"320500"},"credit_account":{"person":"PERSON","amount":"7.00","period":"2026-12"}}
@@ -75,6 +78,11 @@ impl Machines {
         }
         let formed = self.gongji(&init, "");
         assert_eq!(formed.code, Some(0), "{}", formed.stderr);
+        let address = format!("--addr {}:7701", VOTERS[0]);
+        let keeping =
+            format!("scheme keeping ledger --province 32 --from 2026-01-01 | gongji submit {address}");
+        let chosen = self.gongji(&keeping, "");
+        assert_eq!(chosen.code, Some(0), "{chosen:?}");
     }
 
     /// Adapts text of the page to this machine: its folders and addresses.
@@ -82,6 +90,7 @@ impl Machines {
         let root = self.folder.path().display().to_string();
         let own = format!("{root}/{machine}/var");
         let text = text.replace("/etc/gongji/certs", &format!("{root}/certs/{}000001", &machine[5..7]));
+        let text = text.replace("/etc/gongji/backup", &format!("{root}/certs"));
         text.replace("/var", &own).replace("/srv", &format!("{root}/srv")).replace("10.0.", &self.network)
     }
 
@@ -124,11 +133,15 @@ impl Machines {
         let part = part.split("\n## ").next().expect("a part");
         let commands = part.split("```sh\n").nth(1 + block).and_then(|fenced| fenced.split("```").next());
         let commands = commands.unwrap_or_else(|| panic!("no block {block} under {heading}"));
-        let (first, commands) = commands.split_once('\n').expect("a line that names the machine");
+        let (first, commands) = commands.trim().split_once('\n').expect("a line that names the machine");
         let machine = first.strip_prefix("# on ").expect("a line that names the machine");
         let mut output = Vec::new();
         for line in commands.lines() {
+            let line = &without_package(machine, line);
             if line.starts_with("gongji start") {
+                if self.nodes.contains_key(machine) {
+                    self.kill(&[machine]);
+                }
                 self.start(machine, line).await;
             } else {
                 let done = program::finish(self.shell(machine, line), b"");
@@ -143,6 +156,19 @@ impl Machines {
     async fn run_block_ok(&mut self, heading: &str, block: usize) {
         for output in self.run_block(heading, block).await {
             assert_eq!(output.code, Some(0), "{heading}: {}{}", output.stdout, output.stderr);
+        }
+    }
+
+    /// Starts the node that a restore has made, and waits until it leads.
+    async fn start_first_node(&mut self) {
+        self.run_block_ok(NEW_CLUSTER, 0).await;
+        wait_for_leader(self, VOTERS[0]).await;
+    }
+
+    /// Takes the remaining steps of a restore.
+    async fn add_other_node(&mut self) {
+        for block in 1..=3 {
+            self.run_block_ok(NEW_CLUSTER, block).await;
         }
     }
 
@@ -199,6 +225,16 @@ impl Machines {
         let again = self.submit(at, &lines);
         assert_eq!(again, acknowledged, "an acknowledged transaction is missing, or has another position");
     }
+}
+
+/// A line of a page without the package's users and services. The settings file is that of a machine's second node.
+fn without_package(machine: &str, line: &str) -> String {
+    let line = line.split('#').next().expect("a command").trim();
+    let line = line.replace("sudo -u gongji ", "").replace("sudo -u gongji-backup ", "");
+    let settings = format!("--node {}000002 --data-dir /var/lib/gongji/2", &machine[5..7]);
+    line.replace("systemctl enable --now gongji", &format!("gongji start {settings}"))
+        .replace("systemctl start gongji-backup", "gongji backup run --addr 10.0.11.1:7701 --out /srv/backup")
+        .replace("--config /etc/gongji/node.toml", &settings)
 }
 
 /// The log index of the first transaction.
@@ -266,7 +302,7 @@ fn the_backup_page_restores_every_acknowledged_payment() {
         assert!(inspected[0].stdout.contains("MAY BE MISSING"), "{}", inspected[0].stdout);
         machines.run_block_ok("The majority of the voters is lost", 1).await;
         assert_eq!(contents(&survivor), before, "the old data directory was changed");
-        wait_for_leader(&machines, voters[0]).await;
+        machines.start_first_node().await;
         machines.assert_decided(voters[0], &acknowledged);
         assert_eq!(machines.repeated(voters[0]), [true, true]);
         assert_eq!(machines.gongji(&format!("audit --addr {}:7701", voters[0]), "").code, Some(0));
@@ -277,14 +313,13 @@ fn the_backup_page_restores_every_acknowledged_payment() {
         fs::rename(machines.path(voters[0], "/var/lib/gongji"), machines.path(voters[0], "/var/lib/old"))
             .expect("moved");
         machines.run_block_ok("Everything is lost", 0).await;
-        wait_for_leader(&machines, voters[0]).await;
+        machines.start_first_node().await;
         machines.assert_decided(voters[0], &acknowledged);
         assert_eq!(machines.repeated(voters[0]), [true, true]);
         let new = machines.credit(voters[0], 1);
         assert!(index_of(&new) > lost, "an id may be given out twice: {} after {lost}", new[0].position);
         acknowledged.extend(new);
-        machines.run_block_ok("Afterwards: the other nodes", 0).await;
-        machines.run_block_ok("Afterwards: the other nodes", 1).await;
+        machines.add_other_node().await;
         machines.assert_decided(voters[2], &acknowledged);
 
         // A node of the old cluster returns, and must not join even when it is asked to.

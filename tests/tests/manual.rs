@@ -46,10 +46,13 @@ impl Site {
     fn localise(&self, machine: u64, text: &str) -> String {
         // The networks below 216 are those of the test `backup`.
         let mut text = text.replace("10.0.", &format!("127.{}.", 216 + std::process::id() % 39));
+        // The service uses the operator's certificate.
+        text = text.replace(" --certs /etc/gongji/backup", "");
+        text = text.replace("systemctl start gongji-backup", "gongji backup run --out /srv/backup");
         for folder in ["/etc/gongji", "/var/lib", "/srv/"] {
             text = text.replace(folder, &format!("{}{folder}", self.root(machine).display()));
         }
-        text.replace("sudo -u gongji ", "")
+        text.replace("sudo -u gongji ", "").replace("sudo -u gongji-backup ", "")
     }
 
     fn shell(&self, machine: u64, script: &str) -> Command {
@@ -131,6 +134,22 @@ impl Site {
         step(3)
     }
 
+    /// Installs a machine with the settings and the certificate of its second node.
+    fn give_new_id(&self, machine: u64) {
+        self.install(machine);
+        let adapt = |block: &str| block.replace("32", &machine.to_string()).replace("systemctl disable", ":");
+        let [settings, steps] =
+            ["toml", "sh"].map(|language| blocks("replace-node", "为节点换用新编号", language));
+        let file = self.root(machine).join("etc/gongji/node.toml");
+        fs::write(file, self.localise(machine, &adapt(&settings[0]))).expect("the settings");
+        self.sh(machine, &adapt(&steps[0]));
+        self.carry(machine, "etc/gongji/certs/node.csr", OFFICE);
+        self.sh(OFFICE, &adapt(&steps[1]));
+        self.carry(OFFICE, "node.crt", machine);
+        self.carry(OFFICE, "ca/ca.crt", machine);
+        self.sh(machine, &adapt(&steps[2]));
+    }
+
     /// The payment of the exercise, as the ledger has it.
     async fn payment(&self) -> serde_json::Value {
         let query = || async {
@@ -185,19 +204,18 @@ fn a_cluster_is_formed_and_restored_from_the_chinese_pages() {
             node.kill();
             fs::remove_dir_all(site.root(machine)).expect("the disk is lost");
         }
-        for node in [11_000_002, 41_000_002] {
-            let remaining_steps = site.certify(node);
-            site.sh(
-                node / 1_000_000,
-                remaining_steps.lines().next().expect("the line that copies the certificate"),
-            );
+        for machine in [11, 41] {
+            site.give_new_id(machine);
         }
         site.sh(OFFICE, "cp -a /srv/backup ../11/srv");
-        site.follow(11, &blocks("backup", "全部丢失", "sh")[0]).await;
+        site.follow(11, &blocks("restore", "全部丢失", "sh")[0]).await;
+        let starting = blocks("restore", "启动新集群", "sh");
+        site.follow(11, &starting[0]).await;
         assert_eq!(site.payment().await, paid);
-        let afterwards = blocks("backup", "恢复之后", "sh");
-        site.follow(41, &afterwards[0]).await;
-        site.follow(OFFICE, &afterwards[1]).await;
+        for (machine, block) in [41, OFFICE, OFFICE].into_iter().zip(&starting[1..]) {
+            site.follow(machine, block).await;
+        }
+        site.sh(OFFICE, &blocks("catch-up", "补录步骤", "sh").concat());
         let settle =
             paying[1].lines().find(|line| line.starts_with("gongji send settle")).expect("the payment");
         let father = &paid["beneficiary"];

@@ -183,7 +183,7 @@ impl Fault {
             }
             Fault::Panicked { index, .. } => {
                 return format!(
-                    "start a version without this bug; if there is none: gongji recover --before-entry {index} (see docs/backup.md)"
+                    "start a version without this bug; if there is none: gongji recover --before-entry {index} (see docs/restore.md)"
                 );
             }
             Fault::Stopped { .. } => "read the log above for the step that failed, then start the node again",

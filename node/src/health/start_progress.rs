@@ -67,14 +67,14 @@ impl Phase {
             Phase::Indexing { percent } => format!("it builds its indexes: {percent} %"),
             Phase::FetchingEntries { missing } => format!("it repairs its log, entries missing: {missing}"),
             Phase::AwaitingVoters(voters) if voters.is_empty() => {
-                "it knows no other voter that could repair its log: see docs/backup.md".into()
+                "it knows no other voter that could repair its log: see docs/restore.md".into()
             }
             Phase::AwaitingVoters(voters) => {
                 let voters = voters.iter().map(NodeId::to_string).collect::<Vec<_>>().join(", ");
                 format!("its log is damaged, and it waits for a leader or for these voters: {voters}")
             }
             Phase::EntriesLost { upto } => format!(
-                "no voter can read all entries up to {upto}, which may be committed: keep all directories, and see docs/backup.md"
+                "no voter can read all entries up to {upto}, which may be committed: keep all directories, and see docs/restore.md"
             ),
             Phase::FetchingSnapshot => "it waits for the snapshot of another node, or receives it".into(),
             Phase::Replaying { .. } => format!("it applies its log: {} %", self.percent()),

@@ -66,7 +66,7 @@ impl Shared {
     }
 
     fn screening_warning(&self) -> Option<String> {
-        let text = "a bug in this version has stopped the ledger once, so each transaction gets a dry run first: upgrade (see docs/backup.md)";
+        let text = "a bug in this version has stopped the ledger once, so each transaction gets a dry run first: upgrade (see docs/restore.md)";
         self.proposer.screening().map(|_| text.into())
     }
 
@@ -92,7 +92,7 @@ impl Shared {
         }
         for (node, index) in self.overruled_peers.lock().iter() {
             warnings.push(format!(
-                "ACKNOWLEDGED PAYMENTS MAY BE LOST: node {node} has applied another entry {index} than the cluster: keep its directory, and see docs/backup.md"
+                "ACKNOWLEDGED PAYMENTS MAY BE LOST: node {node} has applied another entry {index} than the cluster: keep its directory, and see docs/replace-node.md"
             ));
         }
         if let Some(error) = self.notary.error() {

@@ -43,7 +43,7 @@ const LIST_FILE: &str = "LIST";
 const UNKNOWN_CLUSTER: [u8; 16] = [0; 16];
 /// The next step if a snapshot is damaged. The state may need the same file.
 pub const DAMAGED_SNAPSHOT_HINT: &str =
-    "other running nodes can mend this; without them: gongji recover or gongji restore (see docs/backup.md)";
+    "other running nodes can mend this; without them: gongji recover or gongji restore (see docs/restore.md)";
 
 /// A snapshot on this node.
 #[derive(Clone, Debug)]

@@ -133,9 +133,8 @@ fn a_bug_in_a_rule_stops_payments_only_until_the_procedure_is_done() {
         );
 
         machines.run_block_ok("All nodes stop at one entry", 0).await;
-        wait_for_leader(&machines, VOTERS[0]).await;
-        machines.run_block_ok("Afterwards: the other nodes", 0).await;
-        machines.run_block_ok("Afterwards: the other nodes", 1).await;
+        machines.start_first_node().await;
+        machines.add_other_node().await;
         machines.assert_decided(VOTERS[2], &acknowledged);
 
         // The client retries at both nodes, and sends the bill under a new request id, too.

@@ -1,6 +1,6 @@
 //! The procedures of the operator's table that need no new cluster: a failed backup, a full disk, a dead host and a stolen key.
 
-use super::{Machines, OFFICE, PAGE, TIMEOUT, VOTERS, line, wait_for_leader};
+use super::{Machines, OFFICE, TIMEOUT, VOTERS, line, wait_for_leader};
 use std::fs;
 use tests::harness::{run, wait_for};
 use tests::program;
@@ -40,11 +40,10 @@ fn each_procedure_keeps_all_acknowledged_payments() {
         acknowledged.extend(machines.credit(henan, 1));
 
         machines.kill(&[jiangsu]);
-        machines.start(jiangsu, "gongji start --node 32000002 --data-dir /var/lib/gongji/2 --new").await;
+        let heading = "Put it in the place of the lost node";
+        machines.run_block_ok(heading, 0).await;
         wait_for_leader(&machines, nation).await;
-        let replace =
-            PAGE.lines().find_map(|line| line.strip_prefix("gongji cluster replace")).expect("a command");
-        let replaced = machines.gongji(&format!("cluster replace{replace}"), "");
+        let replaced = machines.run_block(heading, 1).await.remove(0);
         assert!(replaced.code == Some(0) && replaced.stdout.contains("votes"), "{replaced:?}");
         acknowledged.extend(machines.credit(jiangsu, 1));
 
