@@ -108,6 +108,10 @@ fn overlay(base: &mut Value, top: &Value) {
 
 /// The time from which a version is in force. A calendar has none.
 pub fn start(version: &Value) -> Option<SystemTime> {
-    let time = version.get("effective").or(version.get("from"))?.as_str()?;
-    time.parse::<prost_types::Timestamp>().ok()?.try_into().ok()
+    time_in(version, "effective").or_else(|| time_in(version, "from"))
+}
+
+/// The time in a field of a version.
+pub fn time_in(version: &Value, field: &str) -> Option<SystemTime> {
+    version[field].as_str()?.parse::<prost_types::Timestamp>().ok()?.try_into().ok()
 }

@@ -1,7 +1,8 @@
 //! `gongji send`: sends one transaction whose fields are given as flags, and explains its outcome.
 //!
 //! [`verbs`] reads the verbs and their fields from the descriptors of the API, and [`flags`] makes commands of them. So a
-//! new verb needs no code here. [`caller`] finds the caller, and [`answer`] puts the outcome into words.
+//! new verb needs no code here. [`caller`] finds the caller, [`replacement`] keeps the other fields of a setting, and
+//! [`answer`] puts the outcome into words.
 
 mod answer;
 mod caller;
@@ -67,8 +68,8 @@ pub async fn run(args: SendArgs) -> Result<Exit, CliError> {
     let named = Caller::from_proto(args.caller.clone());
     let mut call = args.call.clone();
     let now = resolve_now(&mut call, &args.nodes).await?;
-    let request = Request::new(call, request_id, named, &Roles::of(keyring.as_ref()))?;
-    let retry_line = request.retry_line(&args, keyring.as_ref());
+    let roles = Roles::of(keyring.as_ref());
+    let request = Request::new(call, request_id, named, &roles)?;
     // A failure to send says nothing about an earlier attempt, and a new request id might repeat that one.
     let not_sent = |error: CliError| match args.request_id {
         Some(_) if !args.forecast => {
@@ -79,8 +80,10 @@ pub async fn run(args: SendArgs) -> Result<Exit, CliError> {
 
     connect(&args.nodes, Purpose::Caller(request.caller.clone())).await.map_err(not_sent)?;
     let client = args.nodes.client()?.within(args.deadline).acting_as(request.caller.clone());
+    let whole = replacement::complete(&client, request.call).await.map_err(not_sent)?;
+    let request = Request::new(whole, request_id, Some(request.caller), &roles)?;
+    let retry_line = request.retry_line(&args, keyring.as_ref());
     let prepared = Prepared::new(&request.transaction)?;
-    replacement::explain(&client, &request.call).await;
     let mut exit_if_unknown = Exit::Unknown;
     let result = if args.forecast {
         client.forecast(&prepared).await.map(|read| read.value)

@@ -1,5 +1,7 @@
 //! `gongji send`: one transaction from flags, with the certificate of its role.
 
+mod settings;
+
 use crate::family::{DAUGHTER, FATHER, HOSPITAL, bind, populate, yuan};
 use crate::program::{CommandOutput, Secured, gongji, run, start_single_node, wait_until};
 use crate::single_node::SingleNode;

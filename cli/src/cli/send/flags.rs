@@ -1,5 +1,6 @@
 //! A command for each verb, with a flag for each field. It converts between flags and the JSON of a message.
 
+use super::replacement::kept_fields;
 use super::verbs::{Choice, Field, Form, VERBS, Verb};
 use crate::cli::submit;
 use crate::cli_error::CliError;
@@ -14,19 +15,31 @@ use spreadsheet::yuan;
 
 /// A time that the cluster must be asked for.
 const NOW: &str = "now";
+/// The flag that empties fields of a setting.
+const CLEAR: &str = "clear";
+
+/// The verbs that have a command. A fingerprint is never typed: `gongji scheme key` computes it from the key.
+pub fn offered_verbs() -> impl Iterator<Item = &'static Verb> {
+    VERBS.iter().filter(|verb| verb.name != "set_person_keys")
+}
+
+/// The fields that `--clear` takes. Yes and no are named by their values.
+fn clearable_fields(verb: &Verb) -> impl Iterator<Item = &Field> {
+    kept_fields(verb).filter(|field| !matches!(field.form, Form::Bool))
+}
 
 /// A verb with the values of its fields.
 #[derive(Clone, Debug)]
 pub struct Call {
     pub verb: &'static Verb,
-    /// The message of the verb, as proto3 JSON.
+    /// The message of the verb, as proto3 JSON. A field that is cleared is null.
     pub fields: Value,
 }
 
 impl Subcommand for Call {
     fn augment_subcommands(send: Command) -> Command {
         // Other commands do not wait for the descriptors to be read.
-        send.defer(|send| send.subcommands(VERBS.iter().map(command)))
+        send.defer(|send| send.subcommands(offered_verbs().map(command)))
     }
 
     fn augment_subcommands_for_update(send: Command) -> Command {
@@ -34,7 +47,7 @@ impl Subcommand for Call {
     }
 
     fn has_subcommand(name: &str) -> bool {
-        VERBS.iter().any(|verb| verb.command == name)
+        offered_verbs().any(|verb| verb.command == name)
     }
 }
 
@@ -42,14 +55,23 @@ impl FromArgMatches for Call {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Call, clap::Error> {
         let no_verb = || clap::Error::new(ErrorKind::MissingSubcommand);
         let (name, matches) = matches.subcommand().ok_or_else(no_verb)?;
-        let verb = VERBS.iter().find(|verb| verb.command == name).ok_or_else(no_verb)?;
-        let mut fields = json!({});
+        let verb = offered_verbs().find(|verb| verb.command == name).ok_or_else(no_verb)?;
+        let mut call = Call { verb, fields: json!({}) };
         for field in &verb.fields {
             if let Some(value) = given_value(field, matches) {
-                *field.path.iter().fold(&mut fields, |message, name| &mut message[name]) = value;
+                call.set(field, value);
             }
         }
-        Ok(Call { verb, fields })
+        for field in clearable_fields(verb) {
+            if matches.get_many::<String>(CLEAR).into_iter().flatten().any(|flag| *flag == field.flag) {
+                if call.names(field) {
+                    let message = tr!("--{} is both given and cleared", field.flag);
+                    return Err(clap::Error::raw(ErrorKind::ArgumentConflict, message));
+                }
+                call.set(field, Value::Null);
+            }
+        }
+        Ok(call)
     }
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
@@ -69,7 +91,17 @@ fn given_value(field: &Field, matches: &ArgMatches) -> Option<Value> {
 impl Call {
     /// The transaction, without a request id and a caller.
     pub fn to_json(&self) -> Value {
-        json!({ self.verb.name.as_str(): self.fields })
+        json!({ self.verb.name.as_str(): self.message() })
+    }
+
+    /// The message of the verb, without the fields that are cleared.
+    pub fn message(&self) -> Value {
+        without_nulls(&self.fields)
+    }
+
+    /// True if a field has a value, or is cleared.
+    pub fn names(&self, field: &Field) -> bool {
+        field.path.iter().try_fold(&self.fields, |message, name| message.get(name)).is_some()
     }
 
     /// Gives a value to a field that the verb has, unless it has one.
@@ -102,6 +134,7 @@ impl Call {
         for field in &self.verb.fields {
             let flag = format!("--{}", field.flag);
             match self.value_of(field) {
+                Value::Null if self.names(field) => words.extend([format!("--{CLEAR}"), field.flag.clone()]),
                 Value::Null => {}
                 // The flags of its fields imply the message.
                 Value::Object(inner) if !inner.is_empty() => {}
@@ -139,6 +172,12 @@ impl Call {
     }
 }
 
+fn without_nulls(value: &Value) -> Value {
+    let Value::Object(fields) = value else { return value.clone() };
+    let present = fields.iter().filter(|(_, value)| !value.is_null());
+    present.map(|(name, value)| (name.clone(), without_nulls(value))).collect()
+}
+
 /// A value of JSON as it is written after its flag.
 pub fn format_value(field: &Field, value: &Value) -> String {
     match (value, &field.form) {
@@ -161,6 +200,12 @@ fn command(verb: &'static Verb) -> Command {
         .help_template("{before-help}{usage-heading} {usage}\n\n{all-args}{after-help}")
         .hide(verb.is_deprecated)
         .args(verb.fields.iter().map(argument));
+    let clearable: Vec<&str> = clearable_fields(verb).map(|field| field.flag.as_str()).collect();
+    if !clearable.is_empty() {
+        let clear = Arg::new(CLEAR).long(CLEAR).value_name("FIELD").help(clear_help());
+        let fields = PossibleValuesParser::new(clearable);
+        command = command.arg(clear.action(ArgAction::Append).value_delimiter(',').value_parser(fields));
+    }
     if verb.name != verb.command {
         command = command.alias(verb.name.as_str());
     }
@@ -175,7 +220,8 @@ fn command(verb: &'static Verb) -> Command {
     let name = chinese(&verb.name).unwrap_or(&verb.summary);
     runtime::help::localize(command).about(name).before_help(name).mut_args(|argument| {
         let field = verb.fields.iter().find(|field| argument.get_id() == field.flag.as_str());
-        argument.help(field.map(chinese_help).unwrap_or_default())
+        let other_help = if argument.get_id() == CLEAR { clear_help() } else { String::new() };
+        argument.help(field.map_or(other_help, chinese_help))
     })
 }
 
@@ -207,6 +253,10 @@ fn time_note() -> String {
     tr!(
         "a day such as 2027-01-01, a time such as 2027-01-01T09:00:00+08:00, now, or soon for one minute from now"
     )
+}
+
+fn clear_help() -> String {
+    tr!("Empty these fields, given by the names of their flags. A field that you leave out keeps its value")
 }
 
 fn list_note() -> String {

@@ -1,50 +1,167 @@
-//! Shows what a transaction changes in a setting, which it replaces as a whole.
+//! A transaction replaces a setting as a whole. This module fills in the fields that a command has not named, so that
+//! they keep their values.
 
 use super::flags::{Call, format_value};
-use crate::cli::export::line::format_stamp;
-use crate::show;
-use client::Client;
-use desk::versions::{Setting, start};
-use serde_json::Value;
+use super::verbs::{Field, Form, Verb};
+use crate::cli_error::{CliError, Exit};
+use client::{Client, Error};
+use desk::versions::{Setting, start, time_in};
+use serde_json::{Value, json};
 
-/// The fields that name a setting and its date.
-const NAMING: [&str; 6] = ["province", "area", "premium", "year", "effective", "from"];
+/// The fields that name a setting and its date, and those of an institution that other transactions change.
+const NAMING: [&str; 9] =
+    ["province", "area", "premium", "year", "effective", "from", "institution", "kind", "relation"];
+/// The verbs that replace a part of a record, which has no dated versions.
+const RECORD_VERBS: [&str; 2] = ["register_institution", "set_direct_limits"];
+/// The flags that are all that their verbs say. None of them may be left to its default.
+const DECISIONS: [(&str, &str); 2] = [("set_retired", "retired"), ("set_coverage", "covered")];
 
-/// Writes to the standard error, because scripts read the result.
-pub async fn explain(client: &Client, call: &Call) {
-    let Some(setting) = Setting::of(&call.verb.name, &call.fields) else { return };
-    let versions = setting.read(client).await.unwrap_or_default();
-    let Some(replacement) = setting.replacement(&call.fields, &versions) else {
-        return show::warning(tr!("the present setting cannot be read; whatever you leave out is reset"));
+/// The fields of a verb that keep their values unless they are named. One of a oneof must be named in any case.
+pub fn kept_fields(verb: &Verb) -> impl Iterator<Item = &Field> {
+    let replaces =
+        RECORD_VERBS.contains(&verb.name.as_str()) || Setting::of(&verb.name, &Value::Null).is_some();
+    verb.fields.iter().filter(move |field| {
+        replaces
+            && !NAMING.contains(&field.flag.as_str())
+            && field.oneof.is_none()
+            && !matches!(field.form, Form::Presence)
+    })
+}
+
+/// Returns the call with all fields of its setting, and lists the changes on the standard error.
+///
+/// # Errors
+/// The present values cannot be read, a choice is left open, or a version for a later date would undo the change.
+pub async fn complete(client: &Client, mut call: Call) -> Result<Call, CliError> {
+    if let Some((_, flag)) = DECISIONS.iter().find(|(verb, _)| *verb == call.verb.name) {
+        require(&call, flag)?;
+    }
+    let unread = |error: Error| {
+        CliError::from(error).because(tr!("the present setting cannot be read, so nothing was sent"))
     };
-    let [before, after] =
-        [replacement.before, replacement.after].map(|fields| Call { verb: call.verb, fields });
-    let mut to_keep = Vec::new();
-    for field in call.verb.fields.iter().filter(|field| !NAMING.contains(&field.flag.as_str())) {
-        let [old, new] = [&before, &after].map(|version| match version.value_of(field) {
-            Value::Null => "–".into(),
-            Value::Object(_) => "true".into(),
-            value => format_value(field, value),
-        });
-        if old != new {
-            eprintln!("--{}: {old} → {new}", field.flag);
-            if call.value_of(field).is_null() && field.oneof.is_none() {
-                to_keep.push(format!("--{} {old}", field.flag));
-            }
+    let Some(setting) = Setting::of(&call.verb.name, &call.fields) else {
+        if let Some(before) = read_record(client, &call).await.map_err(unread)? {
+            keep(&mut call, &before);
+            show(&changes(call.verb, &before, &call.fields));
+        }
+        return Ok(call);
+    };
+
+    let versions = setting.read(client).await.map_err(unread)?;
+    let compare = |call: &Call| {
+        setting
+            .replacement(&call.message(), &versions)
+            .expect("the fields were checked, and a version is in force")
+    };
+    let mut before = compare(&call).before;
+    if call.verb.name == "set_account_keeping" && start(&before).is_none() {
+        require(&call, "outside")?;
+    }
+    // An opening that is over says nothing about the end of the next one.
+    if has_ended(&before, &call.fields) {
+        before["until"] = Value::Null;
+    }
+    keep(&mut call, &before);
+
+    let replacement = compare(&call);
+    let changes = changes(call.verb, &before, &replacement.after);
+    // Of several versions for one date, the last one counts.
+    let next = replacement.later.chunk_by(|left, right| start(left) == start(right)).next();
+    if let Some(next) = next.and_then(<[Value]>::last).filter(|next| !has_ended(&replacement.after, next)) {
+        check_not_undone(&changes, next)?;
+    }
+    show(&changes);
+    Ok(call)
+}
+
+fn require(call: &Call, flag: &str) -> Result<(), CliError> {
+    if !call.fields[flag].is_null() {
+        return Ok(());
+    }
+    Err(CliError::usage(tr!("{flags} is missing", format!("--{flag}")))
+        .next(format!("--{flag} true | --{flag} false")))
+}
+
+/// The fields of one of the [`RECORD_VERBS`] that would change nothing. None for another verb.
+async fn read_record(client: &Client, call: &Call) -> Result<Option<Value>, Error> {
+    let text = |name: &str| call.fields[name].as_str().unwrap_or_default();
+    Ok(match call.verb.name.as_str() {
+        "register_institution" => match client.institution(text("institution")).await {
+            Err(Error::Absent { .. }) => Some(json!({"wallet_open": false})),
+            found => Some(json!({"wallet_open": found?.value.wallet_open})),
+        },
+        "set_direct_limits" => {
+            let direct = client.relation(text("relation")).await?.value.direct;
+            let limits = direct.and_then(|direct| direct.limits).unwrap_or_default();
+            Some(json!({"limits": {"payment_max": limits.payment_max, "month_max": limits.month_max}}))
+        }
+        _ => None,
+    })
+}
+
+/// True if a version is an opening that ends before another one begins.
+fn has_ended(version: &Value, other: &Value) -> bool {
+    time_in(version, "until").is_some_and(|until| Some(until) <= start(other))
+}
+
+fn keep(call: &mut Call, before: &Value) {
+    for field in kept_fields(call.verb) {
+        if !call.names(field) {
+            call.set(field, value_in(before, field));
         }
     }
-    if !to_keep.is_empty() {
-        show::warning(tr!(
-            "what you leave out is reset; to keep it, send the command with: {flags}",
-            to_keep.join(" ")
-        ));
+}
+
+/// The value of a field in a version. It is null if it is empty.
+fn value_in(version: &Value, field: &Field) -> Value {
+    let value = field.path.iter().fold(version, |message, name| &message[name]);
+    if *value == json!([]) || *value == "" { Value::Null } else { value.clone() }
+}
+
+/// A field that gets another value.
+struct Change {
+    field: &'static Field,
+    old: Value,
+    new: Value,
+}
+
+fn changes(verb: &'static Verb, before: &Value, after: &Value) -> Vec<Change> {
+    let fields = verb.fields.iter().filter(|field| field.oneof.is_some()).chain(kept_fields(verb));
+    let all = fields.map(|field| Change { field, old: value_in(before, field), new: value_in(after, field) });
+    all.filter(|change| change.old != change.new).collect()
+}
+
+/// Fails if the next version has merely carried along a value that the command changes.
+fn check_not_undone(changes: &[Change], next: &Value) -> Result<(), CliError> {
+    let is_undone =
+        |change: &&Change| change.field.oneof.is_none() && value_in(next, change.field) == change.old;
+    let Some(Change { field, old, .. }) = changes.iter().find(is_undone) else { return Ok(()) };
+    let date_flag = if next.get("from").is_some() { "from" } else { "effective" };
+    let time = next[date_flag].as_str().unwrap_or_default();
+    let message = tr!(
+        "the version that is scheduled for {time} would set --{flag} back to {old}; nothing was sent",
+        time,
+        field.flag,
+        describe(field, old)
+    );
+    Err(CliError::new(Exit::Differs, message).next(tr!(
+        "send the same change with --{flag} {time} first, and then this command again",
+        date_flag,
+        time
+    )))
+}
+
+/// Writes to the standard error, because scripts read the result.
+fn show(changes: &[Change]) {
+    for Change { field, old, new } in changes {
+        eprintln!("--{}: {} → {}", field.flag, describe(field, old), describe(field, new));
     }
-    if let Some(time) = replacement.later.first().and_then(start)
-        && let Ok(time) = node::wire::stamp_from_proto("effective", &time.into())
-    {
-        show::warning(tr!(
-            "a version that is scheduled for {time} will replace this one",
-            format_stamp(time)
-        ));
+}
+
+fn describe(field: &Field, value: &Value) -> String {
+    match value {
+        Value::Null => "–".into(),
+        Value::Object(_) => "true".into(),
+        value => format_value(field, value),
     }
 }

@@ -1,3 +1,4 @@
+use super::flags::offered_verbs;
 use super::verbs::{Form, VERBS};
 use super::*;
 use crate::cli::{Cli, Command};
@@ -29,7 +30,7 @@ fn request(names: &str, line: &str) -> Result<Request, CliError> {
 
 /// The example of each verb, as a call and as a transaction.
 fn examples() -> impl Iterator<Item = (Call, v1::Transaction)> {
-    VERBS.iter().map(|verb| {
+    offered_verbs().map(|verb| {
         let line = submit::example(&verb.name).expect("an example");
         let whole: Value = serde_json::from_str(&line).expect("JSON");
         (Call { verb, fields: whole[&verb.name].clone() }, json::read(&line).expect("a transaction"))
@@ -138,6 +139,10 @@ fn values_are_written_as_people_write_them() {
         "set-quota --never --expires-at soon",
         "set-quota --expires-at 2099-01-01T09:00:00",
         "enrol-person --insurance unspecified",
+        "set-area-terms --terms-floor 5 --clear terms-floor",
+        "set-area-terms --clear area",
+        "refund --clear amount",
+        "set-person-keys --fingerprints 0123abcd",
         "tick",
     ] {
         assert!(parse(wrong.split(' ')).is_err(), "{wrong}");
@@ -150,6 +155,7 @@ fn the_flags_of_a_call_make_it_again() {
         "settle --use-own-account false --all-or-nothing --reference=-7",
         "set-quota --expires-at soon",
         "propose-relation --direct",
+        "set-province-terms --terms-direct-aid false --clear terms-raise-max,terms-raises-per-day",
         "set-time-back",
     ] {
         let call = parse(line.split(' ')).expect("a call").call;
@@ -204,7 +210,7 @@ fn every_verb_and_every_flag_has_help_in_both_languages() {
     let chinese = i18n::in_chinese(send);
     let text = |text: Option<&clap::builder::StyledStr>| text.expect("a text").to_string();
     let is_chinese = |text: &str| text.starts_with(|letter| letter >= '\u{3000}') && !text.contains('_');
-    for verb in VERBS.iter() {
+    for verb in offered_verbs() {
         let [english, chinese] =
             [&english, &chinese].map(|send| send.find_subcommand(&verb.command).expect("a verb"));
         assert!(!verb.summary.is_empty() && !verb.description.is_empty(), "{} has no comment", verb.name);
