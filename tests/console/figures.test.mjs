@@ -10,6 +10,7 @@ import { createInterface } from 'node:readline';
 import { after, before, test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 import { command, open, root } from './browser.mjs';
+import { requestId } from './request-id.mjs';
 
 const PICTURES = process.env.PICTURES;
 /** @param {number} number */
@@ -32,10 +33,10 @@ function gongji(...args) {
   return stdout + stderr;
 }
 
-/** @param {object[]} transactions The lines of a file get request ids of the ledger's time. */
+/** @param {object[]} transactions The lines get request ids of the ledger's time. */
 function fileOf(transactions) {
   const file = join(mkdtempSync(join(folder, 'batch-')), 'lines.jsonl');
-  writeFileSync(file, transactions.map(one => `${JSON.stringify(one)}\n`).join(''));
+  writeFileSync(file, transactions.map(one => `${JSON.stringify({ request_id: requestId(join(folder, 'clock')), ...one })}\n`).join(''));
   return file;
 }
 

@@ -10,6 +10,7 @@ import { createInterface } from 'node:readline';
 import { after, before, test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 import { command, open, root } from './browser.mjs';
+import { requestId } from './request-id.mjs';
 
 const PICTURES = process.env.PICTURES;
 const DAUGHTER = '0d3e8a52-61c4-4f0e-9a7c-2b8f5d1e7740', SON = '7b1c2d3e-4f50-4a6b-8c7d-9e0f1a2b3c4d';
@@ -45,9 +46,8 @@ function certificate(name, names = [name]) {
 
 /** @param {object[]} transactions Returns the position of each. */
 function submit(...transactions) {
-  // The lines of a file get request ids of the ledger's time.
   const file = join(mkdtempSync(path('batch-')), 'lines.jsonl');
-  writeFileSync(file, transactions.map(one => `${JSON.stringify(one)}\n`).join(''));
+  writeFileSync(file, transactions.map(one => `${JSON.stringify({ request_id: requestId(path('clock')), ...one })}\n`).join(''));
   const results = gongji(['submit', '--file', file]).trim().split('\n');
   return results.map(line => JSON.parse(line)).map(({ index, place = 0 }) => `${index}-${place}`);
 }

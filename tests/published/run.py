@@ -222,9 +222,10 @@ def generated_java(version: Path, folder: Path) -> None:
 def patient(folder: Path) -> str:
     """Enrols a new person with 100 yuan."""
     person, agency = str(uuid.uuid4()), {"agency": "410100"}
+    credit = {"person": person, "amount": "100.00", "kind": "CREDIT_KIND_INTEREST", "reference": person}
     lines = [
         {"caller": agency, "enrol_person": {"person": person, "insurance": "INSURANCE_EMPLOYEE", "area": "410100"}},
-        {"caller": agency, "credit_account": {"person": person, "amount": "100.00", "period": time.strftime("%Y-%m")}},
+        {"caller": agency, "book_credit": credit},
         {"caller": {"person": person}, "activate_wallet": {"person": person}},
     ]
     (folder / "patient.jsonl").write_text("".join(json.dumps(line) + "\n" for line in lines))

@@ -57,25 +57,20 @@ pub struct SubmitArgs {
 
 const AFTER_HELP: &str = "\
 If anything goes wrong, send the same file again: nothing is done twice. Lines without a request_id need FILE.ids for \
-this, which is written beside the file. To book the same lines again on purpose, copy them to a file with another name.
+this, which is written beside the file.
 
-Standard input has no such file. There, a line with an amount needs its own request_id.";
+A line with an amount needs a request_id, a bill, or the reference of a credit, a debit or a funding. So a copy of the \
+file books nothing twice.";
 
 pub async fn run(args: SubmitArgs) -> Result<Exit, CliError> {
     if let Some(verb) = &args.example {
-        show::line(&example(verb)?);
+        example(verb)?.lines().map(examples::with_request_id).for_each(show::line);
         return Ok(Exit::Done);
     }
     let input = Input::open(&args.file)?;
     let node = connect(&args.nodes, Purpose::Read).await?;
     let client = args.nodes.client()?.within(args.deadline);
-    let missing_ids = if args.forecast {
-        MissingIds::Fresh
-    } else if input.is_file {
-        MissingIds::Derive
-    } else {
-        MissingIds::FreshUnlessAmount
-    };
+    let missing_ids = if input.is_file && !args.forecast { MissingIds::Derive } else { MissingIds::Fresh };
 
     let (sender, mut lines) = mpsc::channel(2 * BATCH_MAX);
     // Reading stdin blocks, so it has a thread of its own. The thread ends with the input or with

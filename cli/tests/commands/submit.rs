@@ -20,9 +20,9 @@ fn enrol() -> String {
     )
 }
 
-fn credit(amount: &str) -> String {
+fn credit(amount: &str, reference: &str) -> String {
     format!(
-        r#"{{"caller":{{"agency":"320500"}},"credit_account":{{"person":"{PERSON}","amount":"{amount}","period":"2026-11"}}}}"#
+        r#"{{"caller":{{"agency":"320500"}},"book_credit":{{"person":"{PERSON}","amount":"{amount}","kind":"CREDIT_KIND_INTEREST","reference":"{reference}"}}}}"#
     )
 }
 
@@ -87,8 +87,8 @@ fn wait_for_exit(child: Child) -> (Option<i32>, String) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_file_that_was_interrupted_is_sent_again_and_nothing_is_booked_twice() {
     let fixture = Fixture::new().await;
-    // Equal lines are as many transactions.
-    fs::write(&fixture.file, format!("{}\n", credit("1.00")).repeat(200)).expect("written");
+    let lines: String = (0..200).map(|number| credit("1.00", &format!("A{number}")) + "\n").collect();
+    fs::write(&fixture.file, lines).expect("written");
 
     // The results go to a full disk.
     let full = File::options().write(true).open("/dev/full").expect("a full disk");
@@ -123,11 +123,10 @@ async fn a_file_that_was_interrupted_is_sent_again_and_nothing_is_booked_twice()
     assert!(output.code == 0 && output.err.contains("200 of them had been done when"), "{output:?}");
     assert_eq!(fixture.credited().await, "200.00");
 
-    // On purpose: a file of another name.
-    let december = fixture.file.with_file_name("december.jsonl");
-    fs::copy(&fixture.file, &december).expect("copied");
-    fixture.submit(&december).await.done("");
-    assert_eq!(fixture.credited().await, "400.00");
+    let copy = fixture.file.with_file_name("day (1).jsonl");
+    fs::copy(&fixture.file, &copy).expect("copied");
+    fixture.submit(&copy).await.failed(3, "200 refused");
+    assert_eq!(fixture.credited().await, "200.00");
     fixture.cluster.node.shutdown().await;
 }
 
@@ -135,8 +134,10 @@ async fn a_file_that_was_interrupted_is_sent_again_and_nothing_is_booked_twice()
 async fn lines_that_were_wrong_or_refused_are_corrected_in_the_same_file() {
     let fixture = Fixture::new().await;
     let other = enrol().replace("6f9619ff", "7f9619ff");
-    let other_credit = credit("3.00").replace("6f9619ff", "7f9619ff");
-    let lines = |middle: &str| format!("{}\n{middle}\n{other_credit}\n{}\n", credit("1.00"), credit("1.00"));
+    let other_credit = credit("3.00", "C").replace("6f9619ff", "7f9619ff");
+    let lines = |middle: &str| {
+        format!("{}\n{middle}\n{other_credit}\n{}\n", credit("1.00", "A"), credit("1.00", "B"))
+    };
     let done = "OUTCOME_DONE";
     let refused = "OUTCOME_REFUSED";
     let malformed = "OUTCOME_MALFORMED";
@@ -164,15 +165,15 @@ async fn lines_that_were_wrong_or_refused_are_corrected_in_the_same_file() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_new_file_under_an_old_name_is_not_taken_for_the_old_one() {
     let fixture = Fixture::new().await;
-    fs::write(&fixture.file, format!("{}\n{}\n", credit("1.00"), credit("2.00"))).expect("written");
+    fs::write(&fixture.file, format!("{}\n{}\n", credit("1.00", "A"), credit("2.00", "B"))).expect("written");
     // By a link it is the same file.
     let link = fixture.file.with_file_name("today.jsonl");
     std::os::unix::fs::symlink(&fixture.file, &link).expect("a link");
     fixture.submit(&link).await.done("");
     assert!(fixture.send().await.iter().all(|(_, repeated)| *repeated));
 
-    // The next day's file has an equal line, which is another payment.
-    fs::write(&fixture.file, format!("{}\n{}\n", credit("1.00"), credit("4.00"))).expect("written");
+    // The next day's file has an equal line.
+    fs::write(&fixture.file, format!("{}\n{}\n", credit("1.00", "A"), credit("4.00", "C"))).expect("written");
     let output = fixture.submit(&fixture.file).await;
     assert!(
         output.code == 2 && output.out.is_empty() && output.err.contains("give it a new name"),
@@ -180,8 +181,8 @@ async fn a_new_file_under_an_old_name_is_not_taken_for_the_old_one() {
     );
     let tomorrow = fixture.file.with_file_name("tomorrow.jsonl");
     fs::rename(&fixture.file, &tomorrow).expect("renamed");
-    fixture.submit(&tomorrow).await.done("");
-    assert_eq!(fixture.credited().await, "8.00");
+    fixture.submit(&tomorrow).await.failed(3, "1 done, 1 refused");
+    assert_eq!(fixture.credited().await, "7.00");
     fixture.cluster.node.shutdown().await;
 }
 
@@ -195,15 +196,15 @@ async fn a_file_is_sent_again_after_its_ids_were_forgotten() {
     let yesterday = client::RequestId::at(SystemTime::now() - Duration::from_secs(23 * 3_600));
     let seed = format!(r#"{{"version":1,"ledger":"{}","seed":"{yesterday}","index":0}}"#, status.ledger);
     fs::write(fixture.file.with_file_name("day.jsonl.ids"), seed + "\n").expect("written");
-    let refused = credit("1.00").replace("320500", "320600");
+    let refused = credit("1.00", "X").replace("320500", "320600");
     let mut file = File::create(&fixture.file).expect("a file");
-    write!(file, "{}\n{refused}\n{}\n", credit("1.00"), credit("1.00")).expect("written");
+    write!(file, "{}\n{refused}\n{}\n", credit("1.00", "A"), credit("1.00", "B")).expect("written");
     let done = "OUTCOME_DONE".to_owned();
     let no = "OUTCOME_REFUSED".to_owned();
     assert_eq!(fixture.send().await, [(done.clone(), false), (no.clone(), false), (done.clone(), false)]);
 
     fixture.cluster.later(Duration::from_secs(2 * 3_600));
-    writeln!(file, "{}", credit("5.00")).expect("written");
+    writeln!(file, "{}", credit("5.00", "C")).expect("written");
     let all = [(done.clone(), true), (no, false), (done.clone(), true), (done, false)];
     assert_eq!(fixture.send().await, all);
     assert_eq!(fixture.credited().await, "7.00");
@@ -220,7 +221,7 @@ async fn a_file_keeps_its_ids_while_the_first_node_has_no_ledger() {
     let through = async |addresses: &str, deadline: &str| {
         gongji(["submit", "--file", text(&fixture.file), "--addr", addresses, "--deadline", deadline]).await
     };
-    fs::write(&fixture.file, credit("1.00")).expect("written");
+    fs::write(&fixture.file, credit("1.00", "A")).expect("written");
     fixture.submit(&fixture.file).await.done("");
 
     through(&format!("{},{}", address(&empty), fixture.cluster.address()), "30s").await.done("");
@@ -245,15 +246,23 @@ async fn a_file_keeps_its_ids_while_the_first_node_has_no_ledger() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nothing_is_sent_that_could_not_be_sent_again() {
     let fixture = Fixture::new().await;
-    fs::write(&fixture.file, credit("1.00")).expect("written");
+    fs::write(&fixture.file, credit("1.00", "A")).expect("written");
     // Root may write anywhere, so a folder takes the name of the file of ids.
     fs::create_dir(fixture.file.with_file_name("day.jsonl.ids")).expect("a folder");
     fixture.submit(&fixture.file).await.failed(10, "nothing was sent");
 
-    let output = fixture.program(&[]).stdin(File::open(&fixture.file).expect("a file")).output();
-    let output = output.expect("the program runs");
-    let stderr = String::from_utf8(output.stderr).expect("UTF-8");
-    assert!(output.status.code() == Some(2) && stderr.contains("line 1: request_id"), "{stderr}");
+    // The ledger could not tell this line from that of a copy.
+    let unnumbered = fixture.file.with_file_name("unnumbered.jsonl");
+    let line = format!(
+        r#"{{"caller":{{"agency":"320500"}},"credit_account":{{"person":"{PERSON}","amount":"1.00","period":"2026-11"}}}}"#
+    );
+    fs::write(&unnumbered, line).expect("written");
+    fixture.submit(&unnumbered).await.failed(2, "line 1: request_id");
+    fixture
+        .cluster
+        .gongji(["submit", "--dry-run", "--file", text(&unnumbered)])
+        .await
+        .failed(2, "line 1: request_id");
     assert_eq!(fixture.credited().await, "0.00");
     fixture.cluster.node.shutdown().await;
 }

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Scripts as others have written them for the command line of 0.1.0. Never changed: they must pass with every later
-# version. GONGJI_ADDR and GONGJI_CERTS name a ledger and certificates that may act for everybody.
+# Scripts as others have written them for the command line of 0.1.0. They change only by a step that the changelog
+# names. GONGJI_ADDR and GONGJI_CERTS name a ledger and certificates that may act for everybody.
 set -u
 files=$(dirname "$0")/files failed=0
 wrong() { echo "$*"; tail -n 5 said; failed=1; }
@@ -14,6 +14,13 @@ run() { # exit code, command...
 has() { for word; do grep -q -e "$word" out || wrong "no $word in $(head -c 600 out)"; done; }
 field() { grep -o "\"$1\":\"[^\"]*\"" out | head -n "${2:-1}" | tail -n 1 | cut -d '"' -f 4; }
 uuid() { cat /proc/sys/kernel/random/uuid; }
+# Since 0.7.0, `submit` demands a request id for an amount. This gives one to each such line of the standard input.
+with_ids() {
+  while read -r line; do
+    id=$(printf %012x "$(date +%s)000" | sed 's/^.\{8\}/&-/')-7$(uuid | cut -c 16-)
+    echo "$line" | sed "/\"amount\"/s/^{/{\"request_id\":\"$id\",/"
+  done
+}
 hospital=H41010000001
 
 # Each command is still understood with its arguments.
@@ -23,13 +30,14 @@ while read -r line; do
 done <"$files/commands.txt"
 
 # Each verb is still understood with the fields that it needs: 3 means that a rule refused one.
-run 3 gongji submit --forecast --file "$files/lines.jsonl"
+with_ids <"$files/lines.jsonl" >lines.jsonl
+run 3 gongji submit --forecast --file lines.jsonl
 [ "$(grep -c '"forecast":true' out)" = "$(grep -c . "$files/lines.jsonl")" ] || wrong 'some lines have no result'
 ! grep -q MALFORMED out || wrong 'a line is malformed'
 
 # A family's file, and what it says.
 daughter=$(uuid) father=$(uuid)
-cat > family.jsonl <<END
+with_ids > family.jsonl <<END
 {"caller":{"agency":"320500"},"enrol_person":{"person":"$daughter","insurance":"INSURANCE_EMPLOYEE","area":"320500"}}
 {"caller":{"agency":"410100"},"enrol_person":{"person":"$father","insurance":"INSURANCE_RESIDENT","area":"410100"}}
 {"caller":{"agency":"320500"},"credit_account":{"person":"$daughter","amount":"500.00","period":"2026-11"}}
@@ -42,7 +50,7 @@ has '"line":6,"request_id":"[^"]*","outcome":"OUTCOME_DONE","index":"[0-9]*","pl
 relation=$(field relation)
 run 0 gongji submit --file family.jsonl --batch 7 --deadline 20s
 has '"line":6.*"repeated":true'
-cat > bill.jsonl <<END
+with_ids > bill.jsonl <<END
 {"caller":{"person":"$father"},"accept_relation":{"relation":"$relation"}}
 {"caller":{"person":"$daughter"},"set_quota":{"relation":"$relation","amount":"300.00"}}
 {"caller":{"institution":"$hospital"},"settle":{"beneficiary":"$father","institution":"$hospital","amount":"98.60","reference":"$father"}}

@@ -1,6 +1,8 @@
 //! `gongji submit --example`: an example line for each verb.
 
+use super::lines::needs_request_id;
 use crate::cli_error::{CliError, nearest};
+use client::RequestId;
 use node::wire::json::POOL;
 use serde_json::{Map, Value, json};
 use std::borrow::Cow;
@@ -30,6 +32,15 @@ pub fn example(wanted: &str) -> Result<Cow<'static, str>, CliError> {
         error = error.because(tr!("did you mean {right}?", suggestion));
     }
     Err(error.next("gongji submit --example all"))
+}
+
+/// An example with a new request id, if `submit` demands one for it.
+pub fn with_request_id(line: &str) -> String {
+    if crate::json::read(line).is_ok_and(|transaction| needs_request_id(&transaction)) {
+        line.replacen('{', &format!(r#"{{"request_id":"{}","#, RequestId::fresh()), 1)
+    } else {
+        line.to_owned()
+    }
 }
 
 /// The example of a verb that has no line. Its fields have the values that they have in other examples.

@@ -3,6 +3,7 @@
 use super::keys::{LineKey, LineKeys};
 use crate::json;
 use client::v1::Transaction;
+use client::v1::transaction::Call;
 use client::{Prepared, RequestId};
 use node::wire::json::Malformed;
 use spreadsheet::text::{TextReader, decode, is_blank};
@@ -53,11 +54,8 @@ impl LineRequest {
 pub enum MissingIds {
     /// The id of each line is derived from its key, so that the file can be sent again.
     Derive,
-    /// Each line gets a new id, because nothing is done with it.
+    /// Each line gets a new id, because nothing is done with it, or because no ids can be stored beside the input.
     Fresh,
-    /// Each line gets a new id, but lines with an amount are refused. Ids cannot be stored for the
-    /// standard input, so a line that is sent again would be booked twice.
-    FreshUnlessAmount,
 }
 
 /// Reads all lines. Ends early if the receiver is gone.
@@ -102,21 +100,26 @@ fn parse_line(text: &str, missing_ids: MissingIds, keys: &mut LineKeys) -> Resul
         let request = LineRequest { transaction, key: None };
         return request.prepare(None).map(|_| request);
     }
+    if needs_request_id(&transaction) {
+        let problem = "is missing, so a copy of these lines would book the amount again. Give the line a request_id (a \
+                       UUIDv7), or a settlement its bill";
+        return Err(Malformed { field: "request_id".into(), problem: problem.into() });
+    }
     if missing_ids == MissingIds::Derive {
         return Ok(LineRequest { transaction, key: Some(key) });
-    }
-    if missing_ids == MissingIds::FreshUnlessAmount && has_amount(&transaction) {
-        let problem = "is missing. Standard input leaves no trace: sent again, the amount would be booked twice. Save \
-                       the lines in a file and send that with --file, or give each amount a request_id";
-        return Err(Malformed { field: "request_id".into(), problem: problem.into() });
     }
     transaction.request_id = RequestId::fresh().to_string();
     Ok(LineRequest { transaction, key: None })
 }
 
-fn has_amount(transaction: &Transaction) -> bool {
-    let call = json::without_defaults(transaction);
-    call.as_object().is_some_and(|fields| fields.values().any(|field| field.get("amount").is_some()))
+/// True for a transaction with an amount that the ledger would book again: it has neither a bill nor the reference of a
+/// booking. The reference of a payment does not count, because it need not be unique.
+pub fn needs_request_id(transaction: &Transaction) -> bool {
+    let is_booking =
+        matches!(transaction.call, Some(Call::BookCredit(_) | Call::DebitAccount(_) | Call::FundQuota(_)));
+    let is_unnumbered = |call: &serde_json::Value| call.get("amount").is_some() && call.get("bill").is_none();
+    let fields = json::without_defaults(transaction);
+    !is_booking && fields.as_object().is_some_and(|fields| fields.values().any(is_unnumbered))
 }
 
 #[cfg(test)]
@@ -124,7 +127,7 @@ mod tests {
     use super::*;
     use spreadsheet::testing::check_text;
 
-    const CREDIT: &str = r#"{"credit_account":{"amount":"1.00"}}"#;
+    const CREDIT: &str = r#"{"book_credit":{"amount":"1.00","reference":"A"}}"#;
 
     fn lines(text: &[u8], missing_ids: MissingIds) -> Vec<InputLine> {
         let (sender, mut lines) = mpsc::channel(100);
@@ -162,7 +165,7 @@ mod tests {
 
     #[test]
     fn transactions_are_the_same_however_they_were_saved() {
-        let text = "{\"credit_account\":{\"amount\":\"1.00\"}}\n{\"tick\":{}}\n{\"register_institution\":{\"code\":\"x\"}}\n";
+        let text = "{\"book_credit\":{\"amount\":\"1.00\"}}\n{\"tick\":{}}\n{\"register_institution\":{\"code\":\"x\"}}\n";
         check_text("submit", text, &|bytes| {
             let read = lines(bytes, MissingIds::Derive)
                 .into_iter()
@@ -173,18 +176,31 @@ mod tests {
     }
 
     #[test]
-    fn an_amount_from_standard_input_needs_its_own_id() {
-        let refused = &lines(CREDIT.as_bytes(), MissingIds::FreshUnlessAmount)[0];
-        assert_eq!(refused.request.as_ref().unwrap_err().field, "request_id");
-        for (text, missing_ids) in
-            [("{\"tick\":{}}", MissingIds::FreshUnlessAmount), (CREDIT, MissingIds::Fresh)]
-        {
-            let lines = lines(format!("{text}\n{text}").as_bytes(), missing_ids);
-            let id = |line: &InputLine| {
-                line.request.as_ref().expect("good").prepare(None).expect("an id").request_id()
-            };
-            assert_ne!(id(&lines[0]), id(&lines[1]));
+    fn an_amount_needs_a_number_that_the_ledger_takes_once() {
+        for (text, is_taken) in [
+            (r#"{"settle":{"amount":"1.00","reference":"T-1"}}"#, false),
+            (r#"{"credit_account":{"amount":"1.00"}}"#, false),
+            (r#"{"refund":{"amount":"1.00"}}"#, false),
+            (r#"{"request_id":"019b2a3c-4d5e-7f60-8123-456789abcdef","refund":{"amount":"1.00"}}"#, true),
+            (r#"{"settle":{"amount":"1.00","bill":"B-1"}}"#, true),
+            (CREDIT, true),
+            (r#"{"tick":{}}"#, true),
+        ] {
+            for missing_ids in [MissingIds::Derive, MissingIds::Fresh] {
+                let request = &lines(text.as_bytes(), missing_ids)[0].request;
+                let field = request.as_ref().err().map(|error| error.field.as_str());
+                assert_eq!(field, (!is_taken).then_some("request_id"), "{text}");
+            }
         }
+    }
+
+    #[test]
+    fn each_line_of_standard_input_gets_another_id() {
+        let lines = lines(format!("{CREDIT}\n{CREDIT}").as_bytes(), MissingIds::Fresh);
+        let id = |line: &InputLine| {
+            line.request.as_ref().expect("good").prepare(None).expect("an id").request_id()
+        };
+        assert_ne!(id(&lines[0]), id(&lines[1]));
     }
 
     #[test]
