@@ -65,12 +65,29 @@ impl Header {
                 let search =
                     HeaderSearch { rows: rows.map_while(Result::ok).collect(), delimiter, layouts, naming };
                 match search.find() {
-                    Ok(header) => return Ok(header),
+                    Ok(header) => return Ok(header.with_other_names(layouts, namings)),
                     Err(missing) => closest.keep_closer(missing),
                 }
             }
         }
         Err(closest)
+    }
+
+    /// Lets the other namings name the wanted columns that are left, such as a Chinese heading among English ones.
+    fn with_other_names(mut self, layouts: &[&[&str]], namings: &[Naming]) -> Header {
+        for (position, heading) in self.headings.iter().enumerate() {
+            let is_wanted = |name: &String| {
+                layouts.iter().any(|layout| layout.contains(&name.as_str()))
+                    && !self.columns.contains_key(name)
+            };
+            if self.names[position].is_empty()
+                && let Some(name) = namings.iter().map(|naming| naming(heading, layouts)).find(is_wanted)
+            {
+                self.columns.insert(name.clone(), Some(position));
+                self.names[position] = name;
+            }
+        }
+        self
     }
 
     /// True if the column at a position has this text as its heading, or above its heading.

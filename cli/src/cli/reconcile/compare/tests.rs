@@ -21,6 +21,16 @@ fn no_more_rows_are_held_than_the_limit() {
 }
 
 #[test]
+fn a_chinese_heading_counts_among_english_ones() {
+    let file = format!(
+        "setl_id,{},定点医药机构编号,退费标志\n1-0,1,0,1,0,H41010000001,1\n",
+        AMOUNT_COLUMNS.join(",")
+    );
+    let rows = read(file.as_bytes()).expect("rows").0;
+    assert_eq!((rows[0].institution, rows[0].parts[0]), (Institution::new("H41010000001"), -100));
+}
+
+#[test]
 fn fuzz_theirs() {
     let list = "setl_id,psn_part_amt,acct_pay,acct_mulaid_pay,psn_cash_pay\n\
                 24-0,1000.00,0.00,1000.00,0.00\n27-0,\"1,045.10\",45.10,0.00,0.00\n";
