@@ -64,15 +64,13 @@ fn check_end(data_dir: &Path, path: &Path, published: Option<&[WitnessKey]>) -> 
         None => Vec::from_iter(end.key_in(data_dir).map_err(from_fault)?),
     };
     if keys.is_empty() {
-        show::warning(tr!("the signature in {file} is not checked: give --witnesses", file));
-    } else if end.is_signed_by(&keys) {
-        eprintln!(
-            "{}",
-            tr!("node {node} has signed the audit log up to line {line} of {day}", node, line, day)
-        );
-    } else {
+        let message = tr!("the signature in {file} cannot be checked, because the folder has no key", file);
+        return Err(CliError::new(Exit::Differs, message).next("--witnesses FILE"));
+    }
+    if !end.is_signed_by(&keys) {
         return Err(differs(tr!("{file} is not signed with the key of node {node}", file, node)));
     }
+    eprintln!("{}", tr!("node {node} has signed the audit log up to line {line} of {day}", node, line, day));
     Ok(())
 }
 

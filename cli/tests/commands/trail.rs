@@ -69,6 +69,8 @@ async fn a_trail_that_was_written_anew_or_cut_off_does_not_fit_its_signed_end() 
     let signature = client::proof::WitnessSecret::new(origin, end.node, &[9; 32]).sign(&head, 0);
     rewrite(&lines[..1], Some(&client::proof::SignedHead { head, signatures: vec![signature] }.to_string()));
     trail(&[]).await.failed(8, "is not signed with the key of node");
+    fs::remove_file(data.join("witness.key")).expect("removed");
+    trail(&[]).await.failed(8, "cannot be checked");
     fs::write(data.join("witness.key"), [9; 32]).expect("written");
     trail(&["--witnesses", &witnesses]).await.failed(8, "is not signed with the key of node");
 }
