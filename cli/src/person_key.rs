@@ -1,6 +1,7 @@
 //! The file with the pseudonymisation key.
 
 use crate::cli_error::CliError;
+use client::Client;
 use gateway::{OddNumbers, PersonKey};
 use spreadsheet::read_error;
 use std::fs::{self, File, OpenOptions};
@@ -23,16 +24,9 @@ pub struct KeyArgs {
 }
 
 impl KeyArgs {
-    /// Reads the key if one is given, and prints its fingerprint.
+    /// Reads the key if one is given.
     pub fn read(&self) -> Result<Option<PersonKey>, CliError> {
-        let Some(path) = &self.person_key else { return Ok(None) };
-        let key = read_key(path)?;
-        let text = tr!(
-            "the pseudonymisation key has the fingerprint {print}, as it must have at the gateways",
-            key.fingerprint()
-        );
-        eprintln!("{text}");
-        Ok(Some(key))
+        self.person_key.as_deref().map(read_key).transpose()
     }
 }
 
@@ -50,44 +44,53 @@ impl OddNumberArgs {
     }
 }
 
-/// Reads a key, and prints a warning if it is not safe.
+/// Fails unless the ledger has this key.
+pub async fn check(key: &PersonKey, client: &Client) -> Result<(), CliError> {
+    desk::key_check::fault_of(key, client).await?.map_or(Ok(()), |fault| Err(fault.into()))
+}
+
+/// Reads a key that is in use. Its length does not matter, because its holder cannot change it.
 pub fn read_key(path: &Path) -> Result<PersonKey, CliError> {
-    let file = read(path).map_err(|cause| read_error(path, cause))?;
-    for warning in &file.warnings {
-        eprintln!("{warning}");
+    read_private(path).map(|file| file.key)
+}
+
+/// Reads a key that is being chosen, and refuses one that could be guessed.
+pub fn read_new_key(path: &Path) -> Result<PersonKey, CliError> {
+    let file = read_private(path)?;
+    if file.length < MIN_SAFE_KEY_LENGTH {
+        let message = tr!("the pseudonymisation key in {} is short enough to be guessed", path.display());
+        return Err(CliError::usage(message).next("gongji person new-key --out FILE"));
     }
     Ok(file.key)
+}
+
+fn read_private(path: &Path) -> Result<KeyFile, CliError> {
+    let file = read(path).map_err(|cause| read_error(path, cause))?;
+    if file.is_open {
+        let message = tr!("the pseudonymisation key in {} is open to other users", path.display());
+        return Err(CliError::usage(message).next(format!("chmod o= {}", path.display())));
+    }
+    Ok(file)
 }
 
 /// A key as it was read.
 pub struct KeyFile {
     pub key: PersonKey,
-    /// The texts that say why it is not safe.
-    pub warnings: Vec<String>,
+    /// True if the file's mode allows other users anything.
+    pub is_open: bool,
+    /// The length of the key, in bytes.
+    length: usize,
 }
 
-/// Reads a key. A byte order mark and white space around it are no part of it.
+/// Reads a key, however safe it is. A byte order mark and white space around it are no part of it.
 pub fn read(path: &Path) -> Result<KeyFile, String> {
     let text = fs::read_to_string(path).map_err(|error| error.to_string())?;
     let text = text.trim_start_matches('\u{feff}').trim();
     if text.is_empty() {
         return Err(tr!("it is empty"));
     }
-    let mut warnings = Vec::new();
-    let file = path.display();
-    if text.len() < MIN_SAFE_KEY_LENGTH {
-        warnings.push(tr!(
-            "warning: the pseudonymisation key in {file} is short enough to be guessed; see docs/persons.md",
-            file
-        ));
-    }
-    if fs::metadata(path).is_ok_and(|metadata| metadata.permissions().mode() & OTHERS_PERMISSIONS != 0) {
-        warnings.push(tr!(
-            "warning: the pseudonymisation key in {file} is open to other users; run chmod o= on it",
-            file
-        ));
-    }
-    Ok(KeyFile { key: PersonKey::new(text), warnings })
+    let mode = fs::metadata(path).map_err(|error| error.to_string())?.permissions().mode();
+    Ok(KeyFile { key: PersonKey::new(text), is_open: mode & OTHERS_PERMISSIONS != 0, length: text.len() })
 }
 
 /// Writes a key of 256 random bits into a new file, which only its owner can read.

@@ -1,7 +1,9 @@
 //! The desk: everything that its requests share.
 
+use crate::key_check::{self, KeyFault};
 use crate::settings::{Settings, listed_logins};
 use crate::sign_in::{Credentials, SignInFailure};
+use crate::staff::staff_name;
 use crate::statement::Statements;
 use crate::store::Store;
 use crate::workflow::Workflow;
@@ -10,7 +12,7 @@ use client::{Client, Keyring};
 use i18n::tr;
 use identity::PersonKey;
 use parking_lot::{Mutex, RwLock};
-use runtime::monitor::{Counters, Probe, counters};
+use runtime::monitor::{Counters, PROBE_TIMEOUT, Probe, counters};
 use runtime::{CliError, Exit};
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
@@ -24,6 +26,9 @@ pub const STATUS_CLASSES: [&str; 4] = ["2xx", "3xx", "4xx", "5xx"];
 
 /// The time in which the log gets a warning only once.
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
+
+/// The login under which the desk asks the ledger for itself. Its own name has no rights.
+const PROBE_LOGIN: &str = "health-check";
 
 /// The service for the clerks of one province, or of the nation.
 pub struct Desk {
@@ -115,6 +120,24 @@ impl Desk {
             ));
         }
         Ok(warnings)
+    }
+
+    /// Keeps a desk with a wrong key from starting. Each use of the key checks it again, so a ledger that does not answer,
+    /// or has no key yet, is no reason to stay down.
+    ///
+    /// # Errors
+    /// The ledger has only other keys.
+    pub async fn check_person_key(&self) -> Result<(), CliError> {
+        let Some(key) = &self.person_key else { return Ok(()) };
+        match key_check::fault_of(key, &self.probing_client()).await {
+            Ok(Some(KeyFault::Other)) => Err(KeyFault::Other.into()),
+            _ => Ok(()),
+        }
+    }
+
+    /// A client for the desk's own questions, which gives up soon.
+    pub(crate) fn probing_client(&self) -> Client {
+        self.client.on_behalf_of(&staff_name(self.settings.office, PROBE_LOGIN)).within(PROBE_TIMEOUT)
     }
 
     /// Replaces the staff and the certificates by those that `read` finds in a file. If anything is wrong with it, the former

@@ -3,6 +3,7 @@
 //!
 //! * `server` accepts connections, `sign_in` finds the member of `staff` behind a request, and `routes` answers it.
 //! * `identity_number` turns a card's number into an id, and keeps such numbers out of everything else.
+//!   `key_check` makes sure that the key for this is the ledger's.
 //! * An `item` is one piece of work. `verbs` says who may do what, and `draft` makes an item of what a clerk has typed.
 //! * `workflow` takes an item through its states. `basis` notices when the records behind it have changed.
 //! * `catalogue` describes the verbs of the shared form, and `gifts` finds the gifts that need a second person.
@@ -24,6 +25,7 @@ mod examples;
 mod gifts;
 mod identity_number;
 mod item;
+pub mod key_check;
 #[cfg(test)]
 mod manual;
 mod monitor;

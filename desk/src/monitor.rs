@@ -2,20 +2,16 @@
 
 use crate::desk::Desk;
 use crate::item::{Item, State};
-use crate::staff::staff_name;
 use axum::Router;
 use axum::extract::{RawQuery, State as Shared};
 use axum::http::{StatusCode, header};
 use axum::routing::get;
 use prometheus_client::metrics::counter::ConstCounter;
-use runtime::monitor::{self, GaugeReading, OPEN_METRICS, PROBE_TIMEOUT};
+use runtime::monitor::{self, GaugeReading, OPEN_METRICS};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::SystemTime;
 use tokio::net::TcpListener;
-
-/// The login under which the desk asks whether the ledger answers. Its own name has no rights.
-const PROBE_LOGIN: &str = "health-check";
 
 /// Serves the port for ever.
 pub async fn serve(desk: Arc<Desk>, listener: TcpListener) {
@@ -37,8 +33,7 @@ async fn readiness(Shared(desk): Shared<Arc<Desk>>, RawQuery(query): RawQuery) -
 }
 
 async fn ledger_is_up(desk: &Desk) -> bool {
-    let client =
-        desk.client.on_behalf_of(&staff_name(desk.settings.office, PROBE_LOGIN)).within(PROBE_TIMEOUT);
+    let client = desk.probing_client();
     desk.ledger_probe
         .is_up(async { client.policy().await.map(drop).map_err(|error| error.to_string()) })
         .await

@@ -12,15 +12,17 @@ use crate::desk::Desk;
 use crate::error::{Error, Result, json_response};
 use crate::identity_number::{self, TypedDocument};
 use crate::item::Action;
+use crate::key_check::{self, KeyFault};
 use crate::staff::Clerk;
 use crate::versions::Setting;
 use axum::extract::{Path, Request, State};
-use axum::http::Method;
+use axum::http::{Method, StatusCode};
 use axum::middleware::{from_fn_with_state, map_response};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Extension, Router};
 use guard::Json;
+use i18n::tr;
 use serde_json::json;
 use std::sync::Arc;
 
@@ -95,7 +97,34 @@ async fn identify(
     Json(document): Json<TypedDocument>,
 ) -> Result<Response> {
     let card = identity_number::identify(desk.person_key.as_ref(), &document)?;
+    check_key(&desk, &clerk).await?;
     tracing::info!(login = clerk.login, "an identity number is turned into an id");
     desk.workflow.cards.remember(&clerk.login, &card.person, &card.mask);
     Ok(json_response(&json!(card)))
+}
+
+/// Fails unless the ledger has the desk's key at this moment. The nation may have changed the key since the start.
+async fn check_key(desk: &Desk, clerk: &Clerk) -> Result<()> {
+    let Some(key) = &desk.person_key else { return Ok(()) };
+    let client = desk.client.on_behalf_of(&clerk.ledger_name());
+    let Some(fault) = key_check::fault_of(key, &client).await? else { return Ok(()) };
+    if desk.may_warn("person key".into()) {
+        tracing::error!(
+            ?fault,
+            "the ledger does not have the desk's pseudonymisation key, so identity numbers are refused"
+        );
+    }
+    let text = || match fault {
+        KeyFault::NoneRecorded => {
+            tr!(
+                "the ledger has no pseudonymisation key yet. The national agency must run gongji scheme key FILE"
+            )
+        }
+        KeyFault::Other => {
+            tr!(
+                "this desk's pseudonymisation key is not the ledger's. Its operators must restart it with the key that is in use"
+            )
+        }
+    };
+    Err(Error::new(StatusCode::CONFLICT, "WRONG_PERSON_KEY", text).at("number"))
 }

@@ -8,11 +8,9 @@ use crate::{log_filter, person_key};
 use anyhow::Result;
 use client::trust::Purpose;
 use desk::{Desk, Settings};
-use gateway::PersonKey;
 use runtime::log;
-use spreadsheet::read_error;
 use std::net::SocketAddr;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 use tokio::signal::unix::{SignalKind, signal};
 
@@ -53,7 +51,7 @@ pub async fn run(args: DeskArgs) -> Result<Exit> {
     let DeskArgs { nodes, source, check, console_files } = args;
     let settings = source.read()?;
     let filter = log_filter::parse(&settings.log.level)?;
-    let key = settings.person_key_file.as_deref().map(read_person_key).transpose()?;
+    let key = settings.person_key_file.as_deref().map(person_key::read_key).transpose()?;
     for warning in Desk::check(&settings, nodes.keyring()?.as_ref())? {
         eprintln!("{}", tr!("warning: {}", warning));
     }
@@ -68,8 +66,9 @@ pub async fn run(args: DeskArgs) -> Result<Exit> {
     let desk = Arc::new(Desk::open(nodes.client()?, &settings, key.clone(), console_files)?);
     let ports = Ports::open(settings.listen, settings.monitor.listen).await?;
     // The desk serves even if the ledger cannot be reached, so that its pages can say so.
-    if let Err(error) = connect(&nodes, Purpose::Read).await {
-        eprintln!("{error}");
+    match connect(&nodes, Purpose::Read).await {
+        Ok(_) => desk.check_person_key().await?,
+        Err(error) => eprintln!("{error}"),
     }
 
     if let Some(key) = key {
@@ -84,8 +83,4 @@ pub async fn run(args: DeskArgs) -> Result<Exit> {
         Ok(Exit::Done)
     })
     .await
-}
-
-fn read_person_key(path: &Path) -> Result<PersonKey, CliError> {
-    person_key::read(path).map(|file| file.key).map_err(|cause| read_error(path, cause))
 }

@@ -1,9 +1,11 @@
-//! `gongji person`: the national key, and the ids that follow from it. No node is asked.
+//! `gongji person`: the national key, and the ids that follow from it. Only a change of the key asks a node.
 
 use crate::cli_error::{CliError, Exit};
-use crate::person_key::{self, OddNumberArgs, read_key};
+use crate::person_key::{self, OddNumberArgs, read_key, read_new_key};
+use crate::remote::connect::{Nodes, connect};
 use crate::show;
 use anyhow::Result;
+use client::trust::Purpose;
 use gateway::{OddNumbers, PersonKey};
 use load::list::{DocumentList, ListEntry, ListRow};
 use serde_json::json;
@@ -21,7 +23,7 @@ pub enum PersonCommand {
         #[arg(long, value_name = "FILE")]
         out: PathBuf,
     },
-    /// Prints the fingerprint of a key, which is the same at all agencies and gateways
+    /// Prints the fingerprint by which the ledger knows a key
     Fingerprint(PersonKeyArgs),
     /// Prints the id for each row of the standard input: NUMBER, TYPE,NUMBER, or a table with the column certno
     Ids {
@@ -46,6 +48,8 @@ pub enum PersonCommand {
         /// The case number of the decision
         #[arg(long, value_name = "NUMBER")]
         case_number: String,
+        #[command(flatten)]
+        nodes: Nodes,
     },
 }
 
@@ -73,9 +77,10 @@ pub fn run(command: PersonCommand) -> Result<Exit> {
             }
             print_lines(list, |entry| key.id(&entry.document).to_string())?;
         }
-        PersonCommand::ChangeKey { old, new_key, province, case_number } => {
+        PersonCommand::ChangeKey { old, new_key, province, case_number, nodes } => {
             let old = read_key(&old.person_key)?;
-            let new = read_key(&new_key)?;
+            let new = read_new_key(&new_key)?;
+            super::block_on(check_change(&nodes, &old, &new))?;
             let caller = province.map_or_else(|| json!({"national": {}}), |code| json!({"province": code}));
             // Whoever was enrolled under an odd number needs a new id, too. The ledger refuses all others.
             print_lines(open_list(&[], OddNumbers::Admit)?, |entry| {
@@ -85,6 +90,18 @@ pub fn run(command: PersonCommand) -> Result<Exit> {
         }
     }
     Ok(Exit::Done)
+}
+
+/// Fails unless the ledger has both keys. Nobody else could compute the ids that follow from another new key.
+async fn check_change(nodes: &Nodes, old: &PersonKey, new: &PersonKey) -> Result<(), CliError> {
+    connect(nodes, Purpose::Read).await?;
+    let client = nodes.client()?;
+    person_key::check(old, &client).await?;
+    person_key::check(new, &client).await.map_err(|error| {
+        error.because(tr!(
+            "this is about --new-key, which the national agency records first: gongji scheme key OLD NEW"
+        ))
+    })
 }
 
 /// Opens the standard input. Numbers are no arguments, because other users can see those.

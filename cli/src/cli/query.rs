@@ -236,8 +236,12 @@ enum Premium {
 
 /// Runs the command.
 pub async fn run(mut args: QueryArgs) -> Result<Exit> {
-    overview::resolve_person(&mut args.what)?;
+    let key = overview::resolve_person(&mut args.what)?;
     let node = connect(&args.nodes, Purpose::Read).await?;
+    if let Some(key) = key {
+        // The query may be one that needs no leader.
+        crate::person_key::check(&key, &args.nodes.client()?.reading(client::Consistency::Local)).await?;
+    }
     let consistency = Some(v1::Consistency { level: Some(args.consistency.0) });
     let mut runner = QueryRunner { client: QueryClient::new(node.channel.clone()), node, consistency };
     let QueryResult { response, text } = runner.ask(args.what).await?;

@@ -49,25 +49,14 @@ async fn listen(address: SocketAddr, next: &str) -> Result<TcpListener, CliError
     })
 }
 
-/// Shows the fingerprint of the key for persons, and warns of a weak key.
+/// Notes which key for persons a service has read, and warns if other users can read it, too.
 pub fn report_person_key(key: &str, file: Option<&Path>, format: LogFormat) {
     match format {
         LogFormat::Json => tracing::info!(fingerprint = %key, "the pseudonymisation key is read"),
-        LogFormat::Text => {
-            eprintln!(
-                "{}",
-                tr!(
-                    "the pseudonymisation key has the fingerprint {key}, as it must have at the agencies",
-                    key
-                )
-            )
-        }
+        LogFormat::Text => eprintln!("{}", tr!("the pseudonymisation key has the fingerprint {key}", key)),
     }
-    let file = file.and_then(|path| crate::person_key::read(path).ok());
-    if file.is_some_and(|file| !file.warnings.is_empty()) {
-        tracing::warn!(
-            "the pseudonymisation key is short, or open to other users; `gongji person fingerprint` says which"
-        );
+    if file.and_then(|path| crate::person_key::read(path).ok()).is_some_and(|file| file.is_open) {
+        tracing::warn!("the pseudonymisation key is open to other users; run chmod o= on its file");
     }
 }
 

@@ -9,6 +9,7 @@ mod kills;
 mod ledger;
 mod operation;
 mod outages;
+mod person_key;
 mod process;
 mod releases;
 mod settings;

@@ -1,6 +1,7 @@
 //! `gongji query overview`: the page of a person, who is found by an identity number.
 
 use crate::family::{DAUGHTER, HOSPITAL, SUZHOU, ZHENGZHOU, populate, yuan};
+use crate::person::write_key;
 use crate::program::{Secured, gongji};
 use client::{Caller, Insurance, InsuranceStatus, Kinship};
 use gateway::PersonKey;
@@ -36,7 +37,8 @@ async fn a_clerk_finds_a_person_by_the_identity_number_and_learns_why_he_paid_ca
     cluster.done(suzhou.set_insurance_status(DAUGHTER, InsuranceStatus::Frozen)).await;
     cluster.done(hospital.settle(&father, HOSPITAL, yuan("80.00"))).await;
 
-    fs::write(secured.path("key"), KEY).expect("written");
+    write_key(secured.path("key"), KEY);
+    secured.record_keys(&[KEY]).await;
     fs::write(secured.path("number"), format!("{}\r\n", NUMBER.to_lowercase())).expect("written");
     let mut command = Command::new(env!("CARGO_BIN_EXE_gongji"));
     command.args(["--lang", "zh", "query", "overview", "--person-key", &secured.path("key")]);

@@ -1,7 +1,7 @@
 //! `gongji person`: the key for persons, and the ids that follow from it.
 
-use crate::program::{CommandOutput, text};
-use serde_json::{Value, json};
+use crate::program::{CommandOutput, Secured, text};
+use gateway::PersonKey;
 use std::fs::{self, File, Permissions};
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
@@ -21,12 +21,24 @@ fn person(dir: &Path, arguments: &[&str], input: &str) -> CommandOutput {
     CommandOutput { code: output.status.code().expect("no signal ended it"), out, err }
 }
 
-/// A folder with the short key `weak`, which everybody can read.
+/// Writes a key that only its owner can read.
+pub fn write_key(path: impl AsRef<Path>, key: &str) {
+    fs::write(&path, key).expect("a file");
+    fs::set_permissions(path, Permissions::from_mode(0o600)).expect("a mode");
+}
+
+impl Secured {
+    /// Records the keys that are in use, as the national agency.
+    pub async fn record_keys(&self, keys: &[&str]) {
+        let fingerprints = keys.iter().map(|key| PersonKey::new(*key).fingerprint()).collect();
+        self.cluster.done(self.cluster.national().set_person_keys(fingerprints)).await;
+    }
+}
+
+/// A folder with the short key `weak`.
 fn with_a_weak_key() -> tempfile::TempDir {
     let dir = tempfile::tempdir().expect("a folder");
-    let file = dir.path().join("weak");
-    fs::write(&file, "\u{feff}made-up-key\r\n").expect("a file");
-    fs::set_permissions(file, Permissions::from_mode(0o644)).expect("a mode");
+    write_key(dir.path().join("weak"), "\u{feff}made-up-key\r\n");
     dir
 }
 
@@ -45,7 +57,7 @@ fn a_new_key_is_private_and_replaces_no_file() {
 }
 
 #[test]
-fn a_weak_key_gives_its_ids_with_warnings() {
+fn a_short_key_gives_its_ids_unless_other_users_can_read_it() {
     let dir = with_a_weak_key();
     let output = person(
         dir.path(),
@@ -54,10 +66,10 @@ fn a_weak_key_gives_its_ids_with_warnings() {
     );
     let ids: Vec<&str> = output.out.lines().collect();
     assert!(matches!(ids[..], [ID, ID, other] if other != ID), "{output:?}");
-    assert!(
-        output.code == 0 && output.err.contains("guessed") && output.err.contains("open to other users"),
-        "{output:?}"
-    );
+    assert_eq!((output.code, output.err.as_str()), (0, ""));
+
+    fs::set_permissions(dir.path().join("weak"), Permissions::from_mode(0o644)).expect("a mode");
+    person(dir.path(), &["ids", "--person-key", "weak"], "TEST-ID-000X\n").failed(2, "chmod o= weak");
 }
 
 #[test]
@@ -68,41 +80,24 @@ fn a_bad_line_is_named_without_its_number() {
     output.failed(2, "line 2");
 }
 
-#[test]
-fn a_change_of_the_key_leads_from_the_old_id_to_the_new() {
-    let dir = with_a_weak_key();
-    let dir = dir.path();
-    person(dir, &["new-key", "--out", "new"], "").done("");
-    let new_id = person(dir, &["ids", "--person-key", "new"], "TEST-ID-000X\n").done("-").out;
-
-    let arguments = [
-        "change-key",
-        "--person-key",
-        "weak",
-        "--new-key",
-        "new",
-        "--province",
-        "13",
-        "--case-number",
-        "K-1",
-    ];
-    let line: Value = person(dir, &arguments, "TEST-ID-000X\n").json(0);
-    let replace = json!({"person": ID, "new_id": new_id.trim(), "file": "K-1"});
-    assert_eq!(line, json!({"caller": {"province": "13"}, "replace_id": replace}));
-}
-
-#[test]
-fn an_odd_number_gets_an_id_only_as_an_exception_and_keeps_it_under_a_new_key() {
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_odd_number_gets_an_id_only_as_an_exception_and_keeps_it_under_a_new_key() {
     let dir = with_a_weak_key();
     let dir = dir.path();
     let odd = "110105194912310021\n";
     person(dir, &["ids", "--person-key", "weak"], odd)
         .failed(2, "line 1: the number has a wrong check digit");
     let admitted = person(dir, &["ids", "--person-key", "weak", "--allow-odd-numbers"], odd).done("-");
-    assert_eq!(admitted.out.trim(), gateway::PersonKey::new("made-up-key").person("01", odd));
+    assert_eq!(admitted.out.trim(), PersonKey::new("made-up-key").person("01", odd));
 
-    let arguments = ["change-key", "--person-key", "weak", "--new-key", "weak", "--case-number", "K-1"];
-    assert_eq!(person(dir, &arguments, odd).json(0)["replace_id"]["person"], admitted.out.trim());
+    let secured = Secured::new().await;
+    person(dir, &["new-key", "--out", "new"], "").done("");
+    secured.record_keys(&["made-up-key", fs::read_to_string(dir.join("new")).expect("a key").trim()]).await;
+    let ledger = ["--certs", &secured.path("32"), "--addr", &secured.cluster.node.api_address().to_string()];
+    let change = ["change-key", "--person-key", "weak", "--new-key", "new", "--case-number", "K-1"];
+    let line = person(dir, &[&change[..], &ledger].concat(), odd).json(0);
+    assert_eq!(line["replace_id"]["person"], admitted.out.trim());
+    secured.cluster.node.shutdown().await;
 }
 
 #[test]

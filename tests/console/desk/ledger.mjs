@@ -1,6 +1,7 @@
 // A node with certificates, whose clock begins in the last month. Jiangsu keeps its accounts outside, and Henan in the ledger.
 import { mkdtempSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { requestId } from '../request-id.mjs';
 import { env, gongji, gongjiLine, ledgerCertificate, path, serve, until } from './programs.mjs';
 
 export const AREAS = ['320100', '320500', '410100', '410300'];
@@ -32,9 +33,8 @@ export async function goTo(time) {
 
 /** @param {object[]} transactions All must be done. Returns the position of each, which is the id of what it has made. */
 export function submit(...transactions) {
-  // The lines of a file get request ids of the ledger's time.
   const file = join(mkdtempSync(path('batch-')), 'lines.jsonl');
-  writeFileSync(file, transactions.map(one => `${JSON.stringify(one)}\n`).join(''));
+  writeFileSync(file, transactions.map(one => `${JSON.stringify({ request_id: requestId(path('clock')), ...one })}\n`).join(''));
   const results = gongji(['submit', '--file', file]).trim().split('\n');
   return results.map(line => JSON.parse(line)).map(({ index, place = 0 }) => `${index}-${place}`);
 }
@@ -71,6 +71,8 @@ export async function startLedger() {
   Object.assign(node, { child, api });
   env.GONGJI_ADDR = api;
   gongji(['cluster', 'init', '--voter', `32000001=${peer},${api}`]);
+  const fingerprint = gongji(['person', 'fingerprint', '--person-key', path('person.key')]).trim();
+  submit({ caller: { national: {} }, set_person_keys: { fingerprints: [fingerprint] } });
   setUp(new Date(LAST_MONTH_AT - 12 * HOUR_MS).toISOString());
   await goTo(LAST_MONTH_AT);
 }

@@ -5,7 +5,7 @@ mod spent;
 
 use super::{AccountsArgs, fen, total};
 use crate::cli_error::{CliError, Exit};
-use crate::person_key::KeyArgs;
+use crate::person_key::{self, KeyArgs};
 use crate::show::{self, Output, RowProgress};
 use client::{Client, PostingKind};
 use comfy_table::Cell;
@@ -122,6 +122,9 @@ pub async fn run(target: &AccountsArgs, args: &CompareArgs) -> Result<Exit, CliE
     book.odd_numbers = gateway::OddNumbers::Admit;
     let mut rows = book.rows()?;
     let (client, scope) = target.connect().await?;
+    if let Some(key) = book.key() {
+        person_key::check(key, &client).await?;
+    }
     let is_outside = client.province(scope.province()).await?.value.accounts_outside;
     // A book may have both balances and frozen money. Of an account that is kept outside, the ledger has only the latter.
     let column = if is_outside {

@@ -8,6 +8,7 @@ use super::{
 use crate::cli_error::CliError;
 use crate::person_key::read_key;
 use crate::show;
+use gateway::PersonKey;
 use i18n::relayed::FIELD;
 use proto::v1;
 use serde_json::{Map, Value, json};
@@ -56,8 +57,9 @@ const BOOKING: [&str; 6] = ["at", "kind", "credit_kind", "debit_reason", "amount
 const APPLICATION: [&str; 6] = ["application", "made_at", "relation", "amount", "state", "reason"];
 
 /// With `--person-key`, reads an identity number from the standard input and fills in its id. Refuses an identity number
-/// in place of an id, so that it never reaches a node.
-pub(super) fn resolve_person(what: &mut What) -> Result<(), CliError> {
+/// in place of an id, so that it never reaches a node. Returns the key that it has used.
+pub(super) fn resolve_person(what: &mut What) -> Result<Option<PersonKey>, CliError> {
+    let mut used_key = None;
     let person = match what {
         What::Overview(OverviewArgs { person, person_key: Some(key), .. }) => {
             let key = read_key(key)?;
@@ -73,16 +75,16 @@ pub(super) fn resolve_person(what: &mut What) -> Result<(), CliError> {
             if let Some(fault) = document.oddity() {
                 show::warning(fault);
             }
-            person.insert(key.id(&document).to_string())
+            person.insert(used_key.insert(key).id(&document).to_string())
         }
         What::Overview(OverviewArgs { person: Some(person), .. })
         | What::Record(Record::Person { person } | Record::Balances { person })
         | What::Relations { person, .. }
         | What::History { person, .. }
         | What::Grants { person } => person,
-        _ => return Ok(()),
+        _ => return Ok(None),
     };
-    node::wire::person_from_proto("person", person).map(drop).map_err(|error| {
+    node::wire::person_from_proto("person", person).map(|_| used_key).map_err(|error| {
         CliError::usage(tr!("this is not the id of a person"))
             .because(FIELD.translate(&error.problem))
             .next("gongji query overview --person-key FILE")

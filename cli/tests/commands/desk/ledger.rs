@@ -1,6 +1,6 @@
 //! A node with certificates and a family, for desks to work on.
 
-use super::process::DeskProcess;
+use super::process::{DeskProcess, PERSON_KEY};
 use crate::family::{DAUGHTER, FATHER, HOSPITAL, month, populate, propose, yuan};
 use crate::program::Secured;
 use crate::single_node::set;
@@ -29,6 +29,7 @@ impl Ledger {
         let secured = Secured::with_clock(clock).await;
         let cluster = &secured.cluster;
         populate(cluster, yuan("5000.00")).await;
+        secured.record_keys(&[PERSON_KEY]).await;
         let relation = propose(cluster).await;
         cluster.done(cluster.acting_as(Caller::person(FATHER)).accept_relation(&relation)).await;
         cluster.done(cluster.acting_as(Caller::person(DAUGHTER)).set_quota(&relation, yuan("1000.00"))).await;

@@ -1,0 +1,48 @@
+//! Compares a pseudonymisation key with those that the ledger has. Under another key, every person looks like a stranger.
+
+use client::{Client, Error};
+use i18n::tr;
+use identity::PersonKey;
+use runtime::{CliError, Exit};
+
+/// The reason why a key must not be used.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum KeyFault {
+    /// The national agency has recorded no key yet.
+    NoneRecorded,
+    /// The ledger has only other keys.
+    Other,
+}
+
+/// Asks the ledger about a key. A ledger below rule level 9 knows no keys, and finds no fault.
+///
+/// # Errors
+/// The nodes do not answer, or refuse the reader.
+pub async fn fault_of(key: &PersonKey, client: &Client) -> Result<Option<KeyFault>, Error> {
+    let keys = match client.person_keys().await {
+        Err(Error::Rejected { code: tonic::Code::Unimplemented, .. }) => return Ok(None),
+        keys => keys?.value,
+    };
+    Ok(if keys.fingerprints.is_empty() {
+        keys.is_required.then_some(KeyFault::NoneRecorded)
+    } else {
+        (!keys.fingerprints.contains(&key.fingerprint())).then_some(KeyFault::Other)
+    })
+}
+
+impl From<KeyFault> for CliError {
+    fn from(fault: KeyFault) -> CliError {
+        match fault {
+            KeyFault::NoneRecorded => CliError::new(
+                Exit::Differs,
+                tr!("the ledger has no pseudonymisation key to compare yours with"),
+            )
+            .next(tr!("the national agency records its key: gongji scheme key FILE")),
+            KeyFault::Other => {
+                CliError::new(Exit::Differs, tr!("the pseudonymisation key is not the ledger's"))
+                    .because(tr!("under this key, the ledger would know nobody"))
+                    .next(tr!("get the key that is in use from the national agency"))
+            }
+        }
+    }
+}
