@@ -6,7 +6,7 @@ mod update;
 
 use super::interrupted;
 use crate::cli_error::{CliError, Exit};
-use crate::person_key::{KeyArgs, OddNumberArgs};
+use crate::person_key::{self, KeyArgs, OddNumberArgs};
 use crate::remote::connect::{Nodes, connect};
 use crate::remote::scope::ScopeArgs;
 use crate::show::{self, Output, RowProgress};
@@ -54,9 +54,6 @@ pub enum LoadCommand {
         /// The control total of the quotas, in yuan
         #[arg(long, value_name = "YUAN", value_parser = amount, allow_negative_numbers = true)]
         sum: Option<i128>,
-        /// Take quotas without a freeze, because your book is called by HTTP and the bridge freezes them
-        #[arg(long)]
-        bridge_freezes: bool,
     },
     /// Decides the conflicts and disputed deaths that an update has listed, as the national agency
     Conflicts(conflicts::ConflictsArgs),
@@ -91,7 +88,7 @@ The file has these columns, in any order, with these names or the usual Chinese 
   kinship             the beneficiary is the donor's spouse, parent, child, sibling, …
   since               the day on which the relation began
   quota               the unused quota in yuan, if there is one
-  freeze              the reference of the quota's freeze, if the province keeps its accounts itself
+  freeze              the reference of the quota's freeze, if your book has frozen it already
 
 If anything goes wrong, run the same command again. The exit code is 3 if rows were rejected.";
 
@@ -147,7 +144,6 @@ struct Options {
     sum: Option<i128>,
     ids_out: Option<PathBuf>,
     allow_credited: bool,
-    bridge_freezes: bool,
 }
 
 pub async fn run(command: LoadCommand) -> Result<Exit, CliError> {
@@ -162,8 +158,8 @@ pub async fn run(command: LoadCommand) -> Result<Exit, CliError> {
         LoadCommand::Balances { args, sum, allow_credited } => {
             load::<BalanceRow>(&args, Options { sum, allow_credited, ..Options::default() }).await
         }
-        LoadCommand::Bindings { args, sum, bridge_freezes } => {
-            load::<BindingRow>(&args, Options { sum, bridge_freezes, ..Options::default() }).await
+        LoadCommand::Bindings { args, sum } => {
+            load::<BindingRow>(&args, Options { sum, ..Options::default() }).await
         }
     }
 }
@@ -171,10 +167,11 @@ pub async fn run(command: LoadCommand) -> Result<Exit, CliError> {
 async fn load<R: LoadRow>(args: &LoadArgs, options: Options) -> Result<Exit, CliError> {
     let mut book = args.open_book(R::LAYOUTS)?;
     // A missing node is reported before the long work on the file.
-    let agency = if args.check { None } else { Some(connect_agency(args).await?) };
+    let agency = if args.check { None } else { Some(connect_agency(args, &book).await?) };
 
     let checked = CheckedFile::read::<R>(&mut book, &Terminal)?;
     checked.check_control_totals(&book, args.count, options.sum)?;
+    book.check_not_cut()?;
     if let Some(path) = &options.ids_out {
         load::write_ids::<R>(&book, &checked, path, &Terminal)?;
     }
@@ -185,7 +182,6 @@ async fn load<R: LoadRow>(args: &LoadArgs, options: Options) -> Result<Exit, Cli
                 rejects: args.rejects.clone(),
                 restart: args.restart,
                 allow_credited: options.allow_credited,
-                bridge_freezes: options.bridge_freezes,
             };
             load::run::<R>(&book, &checked, agency, &options, &Terminal, interrupted()).await?
         }
@@ -209,11 +205,16 @@ fn show_report<R: ReadRow>(args: &LoadArgs, report: &LoadReport) -> Exit {
     if report.tally.rejected.rows > 0 { Exit::Refused } else { Exit::Done }
 }
 
-async fn connect_agency(args: &LoadArgs) -> Result<Agency, CliError> {
+/// Connects as the agency, and refuses a key that the ledger does not have.
+async fn connect_agency(args: &LoadArgs, book: &Book) -> Result<Agency, CliError> {
     let scope = args.scope.scope(&args.nodes)?;
     let node = connect(&args.nodes, Purpose::Caller(scope.caller())).await?;
     let info = node.ledger_info("load", &args.nodes, args.deadline).await?;
-    Agency::new(&args.nodes.client()?, scope, &info, args.deadline).await
+    let client = args.nodes.client()?;
+    if let Some(key) = book.key() {
+        person_key::check(key, &client.acting_as(scope.caller()).within(args.deadline)).await?;
+    }
+    Agency::new(&client, scope, &info, args.deadline).await
 }
 
 /// Shows the messages and the progress of a load on stderr.

@@ -1,9 +1,12 @@
 //! `gongji load`, as a province's engineer uses it.
 
+mod again;
 mod insured_twice;
+mod key;
 mod update;
 
 use crate::export::hanging_proxy;
+use crate::person::write_key;
 use crate::program::{CommandOutput, HANG_TIMEOUT, Secured, spawn, start_single_node, text};
 use client::{Caller, InsuranceStatus, v1};
 use gateway::PersonKey;
@@ -27,7 +30,8 @@ impl Secured {
         for area in ["320100", "320500", "410100"] {
             secured.cluster.done(secured.cluster.national().register_area(area)).await;
         }
-        fs::write(secured.path("key"), format!("\u{feff}{KEY}\r\n")).expect("written");
+        write_key(secured.path("key"), &format!("\u{feff}{KEY}\r\n"));
+        secured.record_keys(&[KEY]).await;
         secured
     }
 
@@ -76,7 +80,7 @@ fn check_reasons(report: &Value, reasons: &[&str]) -> String {
 async fn persons_and_balances_are_loaded_once_and_rejects_are_corrected() {
     let secured = Secured::with_areas().await;
     let table = format!(
-        "{PERSONS}测试丁,01,4.1E+17,310,320500,正常\n测试甲,01,test-1,390,320500,正常\n测试戊,01,TEST-5,310,410100,正常\n合计,,6"
+        "{PERSONS}测试丁,01,4.1E+17,310,320500,正常\n测试甲,01,test-1,390,320500,正常\n测试戊,01,TEST-5,310,410100,正常\n合计,,6\n"
     );
     secured.load("32", "persons", "p.csv", &table, &["--count", "7"]).await.failed(8, "it has 6 rows");
     assert!(secured.cluster.client.person(id("TEST-1")).await.is_err(), "nothing was sent");
@@ -182,13 +186,12 @@ async fn a_province_with_its_own_book_loads_only_frozen_money() {
         .await
         .failed(3, "in its own book");
     let table = "donor_certno,beneficiary_certno,kinship,since,quota,freeze\n\
-        TEST-1,TEST-2,parent,2025-03-01,400,DJ-1\nTEST-3,TEST-2,parent,2025-03-01,50,\nTEST-1,TEST-3,spouse,2025-03-01,400,DJ-1\n";
-    for (name, expected) in [("r.csv", [1, 0, 2]), ("copy.csv", [0, 1, 2])] {
+        TEST-1,TEST-2,parent,2025-03-01,400,DJ-1\nTEST-1,TEST-3,spouse,2025-03-01,400,DJ-1\n";
+    for (name, expected) in [("r.csv", [1, 0, 1]), ("copy.csv", [0, 1, 1])] {
         let report = secured.load("32", "bindings", name, table, &[]).await.json(3);
         assert_eq!(counts(&report), expected);
-        check_reasons(&report, &["name the freeze", "REFERENCE_USED"]);
+        check_reasons(&report, &["REFERENCE_USED"]);
     }
-    assert_eq!(secured.person("TEST-2").await.donors.len(), 1, "no relation without its freeze");
     secured.run("32", &["query", "booking", "320500", "DJ-1"]).await.done("funding").done("400.00");
     fs::write(secured.path("book.csv"), "证件号码,余额,冻结金额\nTEST-1,1000,400\nTEST-7,55,0\n")
         .expect("written");
@@ -196,17 +199,15 @@ async fn a_province_with_its_own_book_loads_only_frozen_money() {
         ["accounts", "compare", "--theirs", &secured.path("book.csv"), "--person-key", &secured.path("key")];
     secured.run("32", &compare).await.done("the books agree");
 
-    // The bridge of a book by HTTP freezes by itself. Direct aid is the province's own in any case.
+    // The bridge freezes a quota that names no freeze. Direct aid is the province's own in any case.
     let table = "donor_certno,beneficiary_certno,kinship,since,quota,direct\n\
         TEST-3,TEST-2,parent,2025-03-01,50,\nTEST-3,TEST-1,spouse,2025-03-01,,yes\n";
     for (name, expected) in [("http.csv", [1, 0, 1]), ("http-copy.csv", [0, 1, 1])] {
-        let report = secured.load("32", "bindings", name, table, &["--bridge-freezes"]).await.json(3);
+        let report = secured.load("32", "bindings", name, table, &[]).await.json(3);
         assert_eq!(counts(&report), expected);
         check_reasons(&report, &["direct aid stays in its own book"]);
     }
-    let report = secured
-        .load("32", "bindings", "more.csv", table.replace(",50,", ",60,"), &["--bridge-freezes"])
-        .await;
+    let report = secured.load("32", "bindings", "more.csv", table.replace(",50,", ",60,"), &[]).await;
     check_reasons(&report.json(3), &["with another amount", "direct aid"]);
     let account = secured.account("TEST-3").await;
     assert_eq!(account.reserved, "50.00");

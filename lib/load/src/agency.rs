@@ -100,8 +100,6 @@ pub struct Agency {
     pub(crate) is_outside: bool,
     /// True if an opening balance may follow other credits.
     pub(crate) allow_credited: bool,
-    /// True if a quota needs no freeze before it is loaded.
-    pub(crate) bridge_freezes: bool,
     pub(crate) clock: ClusterClock,
     deadline: Duration,
     /// The highest log index of any answer.
@@ -130,7 +128,6 @@ impl Agency {
             rule_level: info.rule_level,
             is_outside: province.accounts_outside,
             allow_credited: false,
-            bridge_freezes: false,
             clock,
             deadline,
             last_index: Cell::new(index),

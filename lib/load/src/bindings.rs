@@ -188,12 +188,7 @@ impl BindingRow {
         }
 
         let is_released = |grant: &v1::Grant| grant.state() == v1::RelationState::Released;
-        let reason = if agency.is_outside && self.freeze.is_empty() && !agency.bridge_freezes {
-            tr!(
-                "the province keeps the account: freeze the quota there, and name the freeze in the column freeze. \
-                 With a book by HTTP, give --bridge-freezes instead"
-            )
-        } else if !agency.is_outside && !self.freeze.is_empty() {
+        let reason = if !agency.is_outside && !self.freeze.is_empty() {
             tr!("the row names a freeze, but the ledger keeps the accounts of this province")
         } else if self.grants(agency).await?.iter().any(is_released) {
             tr!("the ledger had this relation with a quota, and it has ended since")

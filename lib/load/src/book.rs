@@ -5,6 +5,8 @@
 
 pub mod cells;
 
+pub(crate) mod exported;
+mod headings;
 pub(crate) mod rejects;
 
 use crate::documents::{DocumentReader, Rounding};
@@ -112,9 +114,19 @@ impl Book {
         Ok(())
     }
 
+    /// The key that turns its identity numbers into ids.
+    pub fn key(&self) -> Option<&PersonKey> {
+        self.key.as_ref()
+    }
+
+    /// The hash of its bytes.
+    pub(crate) fn hash(&self) -> Result<blake3::Hash, CliError> {
+        files::hash(&self.file).map_err(|error| self.read_error(error.to_string()))
+    }
+
     /// A text that changes with the bytes of the file, and with the key for persons.
     pub fn fingerprint(&self) -> Result<String, CliError> {
-        let hash = files::hash(&self.file).map_err(|error| self.read_error(error.to_string()))?;
+        let hash = self.hash()?;
         Ok(format!("{hash} {}", self.key.as_ref().map(PersonKey::fingerprint).unwrap_or_default()))
     }
 
@@ -138,12 +150,18 @@ impl Book {
         self.opened.modified
     }
 
-    /// True for a text whose last line has no end.
-    pub(crate) fn ends_within_line(&self) -> Result<bool, CliError> {
+    /// Fails for a text whose last line has no end, as after a broken transfer. What is left of an amount or a day may look
+    /// right, and a row that is missing may be the successor of an insurance that the file ends.
+    pub fn check_not_cut(&self) -> Result<(), CliError> {
         let mut end = [0; 2];
         let read = self.file.read_exact_at(&mut end, self.opened.bytes.saturating_sub(2));
         read.map_err(|error| self.read_error(error.to_string()))?;
-        Ok(self.format != FileFormat::Workbook && !end.iter().any(|byte| b"\r\n".contains(byte)))
+        if self.format == FileFormat::Workbook || end.iter().any(|byte| b"\r\n".contains(byte)) {
+            return Ok(());
+        }
+        let message = tr!("{} ends in the middle of a row; nothing was sent", self.path.display());
+        Err(CliError::new(Exit::Differs, message)
+            .next(tr!("copy the file again. If it is complete, end its last line with a line break")))
     }
 
     /// Begins a pass over the rows.
@@ -215,11 +233,6 @@ impl BookRows {
     /// The line of the current row, from 1.
     pub fn line(&self) -> u64 {
         self.table.line()
-    }
-
-    /// True if the row has fewer cells than there are headings.
-    pub(crate) fn is_short(&self) -> bool {
-        self.table.row().len() < self.table.headings().len()
     }
 
     /// True if there is a column with this name.

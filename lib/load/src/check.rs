@@ -8,6 +8,7 @@ use crate::sorter::{ExternalSorter, SortRow};
 use runtime::{CliError, Exit};
 use spreadsheet::yuan;
 use std::sync::Arc;
+use std::time::SystemTime;
 
 /// The findings of the first pass.
 #[derive(Clone, Default)]
@@ -21,8 +22,8 @@ pub struct CheckedFile {
     duplicates: Arc<Vec<Duplicate>>,
     /// True if most rows with Chinese are GB18030.
     pub(crate) has_gbk: bool,
-    /// The number of the first row that lacks cells, from 1.
-    first_short_row: Option<u64>,
+    /// For an export, the time at which its oldest row was exported, or else at which the file was written.
+    pub(crate) exported_at: Option<SystemTime>,
 }
 
 /// The amounts that cannot be read.
@@ -47,12 +48,13 @@ impl CheckedFile {
         Ok(CheckedFile { duplicates: Arc::new(find_duplicates(sorter)?), ..checked })
     }
 
-    /// Like [`CheckedFile::read`], for a file in which a person may have several rows.
+    /// Like [`CheckedFile::read`], for an export, in which a person may have several rows.
     pub fn read_with_duplicates<R: ReadRow>(
         book: &mut Book,
         observer: &dyn Observer,
     ) -> Result<CheckedFile, CliError> {
-        CheckedFile::read_each(book, observer, |_: R, _| Ok(()))
+        let checked = CheckedFile::read_each(book, observer, |_: R, _| Ok(()))?;
+        Ok(CheckedFile { exported_at: checked.exported_at.or(book.written_at()), ..checked })
     }
 
     /// Passes each row that can be read to `visit`, with its line.
@@ -62,6 +64,7 @@ impl CheckedFile {
         mut visit: impl FnMut(R, u64) -> Result<(), CliError>,
     ) -> Result<CheckedFile, CliError> {
         let mut rows = book.rows()?;
+        rows.check_unread_headings().map_err(|cause| book.read_error(cause))?;
         let unknown = rows.unknown_headings();
         if !unknown.is_empty() {
             observer.notice(&tr!("these columns are not read: {}", unknown.join(&tr!(", "))));
@@ -73,9 +76,9 @@ impl CheckedFile {
         while rows.advance()? {
             checked.count += 1;
             progress.set(checked.count);
-            if rows.is_short() {
-                checked.first_short_row.get_or_insert(checked.count);
-            }
+            let unreadable = |cause| book.read_error(tr!("line {line}: {cause}", rows.line(), cause));
+            let exported_at = rows.exported_at().map_err(unreadable)?;
+            checked.exported_at = checked.exported_at.into_iter().chain(exported_at).min();
             match rows.is_gbk() {
                 Some(true) => gbk_majority += 1,
                 Some(false) => gbk_majority -= 1,
@@ -108,17 +111,6 @@ impl CheckedFile {
                 self.unreadable.get_or_insert(UnreadableAmounts { count: 0, first_line: line }).count += 1
             }
         }
-    }
-
-    /// Fails if the file ends in the middle of a row, as after a broken transfer. The row that it lacks may be the
-    /// successor of an insurance that it ends.
-    pub fn check_not_cut(&self, book: &Book) -> Result<(), CliError> {
-        if self.count < 2 || self.first_short_row != Some(self.count) || !book.ends_within_line()? {
-            return Ok(());
-        }
-        let message = tr!("{} ends in the middle of a row; nothing was sent", book.path.display());
-        Err(CliError::new(Exit::Differs, message)
-            .next(tr!("copy the file again. If it is complete, end its last line with a line break")))
     }
 
     /// Fails if the number of rows or their sum in fen differs from the one that is given.

@@ -72,8 +72,6 @@ pub struct LoadOptions {
     pub restart: bool,
     /// True if an opening balance may be booked to an account that has had other credits.
     pub allow_credited: bool,
-    /// True if the province's bridge freezes the quotas of rows that name no freeze.
-    pub bridge_freezes: bool,
 }
 
 /// The result of a load or of a dry run.
@@ -97,7 +95,6 @@ pub async fn run<R: LoadRow>(
     interrupted: impl Future<Output = ()>,
 ) -> Result<LoadReport, CliError> {
     agency.allow_credited = options.allow_credited;
-    agency.bridge_freezes = options.bridge_freezes;
     R::prepare(&mut agency, checked.count).await?;
 
     let header = LoadHeader::new(book.fingerprint()?, &agency);

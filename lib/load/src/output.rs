@@ -40,7 +40,7 @@ pub fn write_rejects(
             Some(writer) => writer,
             None => {
                 let file = PartialFile::create(with_suffix(&first_choice, ".part"))?;
-                writer.insert(RejectsWriter::new(file, &rows, checked.has_gbk)?)
+                writer.insert(RejectsWriter::new(file, &rows, checked.has_gbk, checked.exported_at)?)
             }
         };
         writer.add(&rows, &reason)?;

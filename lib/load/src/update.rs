@@ -6,6 +6,7 @@
 //! An update keeps no progress, and its request ids are new each time. Its changes follow from the difference between
 //! the file and the ledger, so a repeated run sends only what is still missing.
 
+mod age;
 mod change;
 mod compare;
 pub mod conflicts;
@@ -23,8 +24,6 @@ use crate::check::CheckedFile;
 use crate::observer::Observer;
 use crate::output::{name_taken, write_rejects};
 use crate::sorter::ExternalSorter;
-use client::v1::transaction::Call;
-use client::{Outcome, Reason};
 use runtime::{CliError, Exit};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -94,29 +93,14 @@ pub struct UpdatePlan {
     pub tally: UpdateTally,
     /// The number of persons who would lose their relations.
     ended: u64,
+    /// The number of changed persons about whom the ledger only learns what no agency has told it yet.
+    added: u64,
     changed: ExternalSorter<ChangedPerson>,
     rejected: ExternalSorter<RejectedLine>,
     conflicts: ExternalSorter<conflicts::Conflict>,
 }
 
 impl UpdatePlan {
-    /// Fails if the plan would change persons from a file that is older than the agency's last export.
-    pub async fn check_age(&self, update: &Update<'_>) -> Result<(), CliError> {
-        if self.tally.changed == 0 || !update.agency.has_level(ledger::level::EXPORT_REPORTS) {
-            return Ok(());
-        }
-        match update.agency.forecast(update.export_report()).await? {
-            Outcome::Refused(refused) if refused.reason == Reason::EffectiveInPast => {
-                let path = update.book.path.display();
-                let message = tr!("{} is older than your last export; nothing was sent", path);
-                Err(CliError::new(Exit::Differs, message)
-                    .because(tr!("it was saved more than 20 hours earlier, and would undo later changes"))
-                    .next(tr!("export the persons again. If these rows are current, save the file anew")))
-            }
-            _ => Ok(()),
-        }
-    }
-
     /// Fails if the plan ends more insurances than `max_ended`, or else than is plausible. The relations that end with
     /// them would not come back with a corrected file.
     pub async fn check_endings(&self, update: &Update<'_>, max_ended: Option<u64>) -> Result<(), CliError> {
@@ -187,36 +171,6 @@ impl Update<'_> {
         Ok(report)
     }
 
-    /// Tells the ledger that the export has arrived. A file of which most is rejected, or that has only strangers, does not count.
-    async fn report_export(&self, tally: &UpdateTally) -> Result<(), CliError> {
-        if tally.left_out > 0 && tally.changed + tally.unchanged == 0 {
-            self.observer.warning(&tr!(
-                "the ledger has none of these persons as yours: check the key and the certificate"
-            ));
-            return Ok(());
-        }
-        // Rejected rows and conflicts come from an earlier export, and say nothing of all other persons.
-        let is_remainder = self.book.rows()?.first_of(&["reject_reason", "accept"]).is_some();
-        if !self.agency.has_level(ledger::level::EXPORT_REPORTS)
-            || is_remainder
-            || tally.rejected * 2 > tally.rows()
-        {
-            return Ok(());
-        }
-        match self.agency.submit(vec![(0, self.export_report())]).await?.pop() {
-            // An outdated file has changed nothing, and the ledger keeps the time of the newer one.
-            Some((_, Err(refused))) if refused.reason != Reason::EffectiveInPast => {
-                Err(CliError::new(Exit::Refused, crate::agency::describe_refusal(&refused)))
-            }
-            _ => Ok(()),
-        }
-    }
-
-    fn export_report(&self) -> Call {
-        let written_at = self.book.written_at().unwrap_or_else(host::clock::time_of_day);
-        Call::ReportExport(client::v1::ReportExport { written_at: Some(written_at.into()), digest: None })
-    }
-
     fn report(
         &self,
         tally: UpdateTally,
@@ -230,7 +184,11 @@ impl Update<'_> {
         let rejects = write_rejects(self.book, self.checked, self.rejects, self.observer, |rows| {
             Ok(rejected.next_if(|next| next.line == rows.line())?.map(|next| next.reason))
         })?;
-        Ok(UpdateReport { tally, rejects, conflicts: conflicts::write(self.book, conflicts)? })
+        Ok(UpdateReport {
+            tally,
+            rejects,
+            conflicts: conflicts::write(self.book, self.checked.exported_at, conflicts)?,
+        })
     }
 }
 

@@ -85,6 +85,7 @@ pub const BOOK: &[Aliases] = &[
     aliases("payment_max", &["每笔上限"]),
     aliases("month_max", &["每月上限"]),
     aliases("accept", &["采纳"]),
+    aliases("exported_at", &["原导出时间"]),
     aliases("source_line", &["原行号"]),
     aliases("reject_reason", &["未导入原因"]),
 ];

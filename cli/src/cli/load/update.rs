@@ -29,11 +29,11 @@ pub struct UpdateArgs {
 
 pub async fn run(args: &LoadArgs, options: &UpdateArgs, ids_out: Option<&Path>) -> Result<Exit, CliError> {
     let mut book = args.open_book(ExportRow::LAYOUTS)?;
-    let agency = if args.check { None } else { Some(connect_agency(args).await?) };
+    let agency = if args.check { None } else { Some(connect_agency(args, &book).await?) };
 
     let checked = CheckedFile::read_with_duplicates::<ExportRow>(&mut book, &Terminal)?;
     checked.check_control_totals(&book, args.count, None)?;
-    checked.check_not_cut(&book)?;
+    book.check_not_cut()?;
     if let Some(path) = ids_out {
         // The file of ids has each person once.
         let without_duplicates = CheckedFile::read::<ExportRow>(&mut book, &Silent)?;

@@ -73,7 +73,7 @@ async fn the_nation_reviews_and_loads_conflicts_and_disputed_deaths() {
     // Another province's file is no conflict, and a file of strangers no export.
     assert!(secured.update("41", "TEST-1,310,320500,2,,\n", &[]).await.json(3)["conflicts"].is_null());
     let strangers = secured.update("32", "TEST-9,310,320500,死亡,,\n", &["--known-only"]).await;
-    assert!(strangers.err.contains("check the key"), "{strangers:?}");
+    assert!(strangers.err.contains("does not count as your daily export"), "{strangers:?}");
 
     // Neither the code of another city nor a supplementary insurance hides a death.
     assert!(

@@ -95,8 +95,8 @@ async fn the_ledger_follows_the_exports_of_successive_days() {
     let v1::Account { area, available, .. } = secured.account("TEST-4").await;
     assert_eq!([area, available], ["320100", "9.00"]);
 
-    // The same change is made again on a later day, from a file with the same bytes.
-    for (status, expected) in [("2", "Stopped"), ("1", "Normal"), ("2", "Stopped")] {
+    // A file may have the status alone.
+    for (status, expected) in [("2", "Stopped"), ("1", "Normal")] {
         let table = format!("certno,psn_insu_stas\nTEST-1,{status}\n");
         secured.load("32", "persons", "status.csv", table, &["--update"]).await.done("");
         assert_eq!(secured.facts("TEST-1").await, format!("310 320500 {expected}"));
@@ -304,15 +304,51 @@ async fn yesterdays_export_does_not_undo_todays() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cut_file_and_the_code_of_a_district_are_named() {
     let secured = Secured::with_employees(1).await;
-    let whole = "TEST-1,310,320500,终止,,\nTEST-1,310,320100,正常,,";
+    let whole = "TEST-1,310,320500,终止,,\nTEST-1,310,320100,正常,,\n";
     let cut = secured.update("32", &whole[..whole.rfind("1,310").expect("a second row")], KNOWN_ONLY).await;
     cut.failed(8, "ends in the middle of a row");
     let district = secured.update("32", "TEST-1,310,320508,终止,,\n", KNOWN_ONLY).await;
     check_reasons(&district.json(3), &["no pooling area 320508"]);
     assert_eq!(secured.facts("TEST-1").await, "310 320500 Normal");
 
+    // What is left of the last cell may look right.
+    secured
+        .update("32", "TEST-1,310,320500,死亡,,2026-01-1", KNOWN_ONLY)
+        .await
+        .failed(8, "in the middle of a row");
+    secured
+        .load("32", "balances", "b.csv", "certno,balance\nTEST-1,12", &[])
+        .await
+        .failed(8, "in the middle of a row");
+
     secured.update("32", whole, KNOWN_ONLY).await.done("");
     assert_eq!(secured.facts("TEST-1").await, "310 320100 Normal");
+    secured.cluster.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_termination_beside_a_stop_in_the_next_city_ends_no_relation() {
+    let secured = Secured::with_employees(3).await;
+    secured.bind("32", "TEST-1", "TEST-2").await;
+    let rows: String = (1..=3)
+        .map(|number| format!("TEST-{number},310,320500,终止,,\nTEST-{number},310,320100,停保,,\n"))
+        .collect();
+    check_reasons(
+        &secured.update("32", &rows, KNOWN_ONLY).await.json(3),
+        &["has it stopped in another area"; 4],
+    );
+    assert_eq!(secured.person("TEST-2").await.donors.len(), 1);
+    assert_eq!(secured.facts("TEST-3").await, "310 320500 Terminated");
+    secured.cluster.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_death_or_a_limit_under_an_unknown_heading_is_not_ignored() {
+    let secured = Secured::with_employees(2).await;
+    let export = "certno,status,死亡年月日\nTEST-1,停保,2026-01-05\n";
+    secured.load("32", "persons", "e.csv", export, &["--update"]).await.failed(2, "Name it died_on");
+    let bindings = "donor_certno,beneficiary_certno,kinship,since,direct,月限额\nTEST-1,TEST-2,parent,2025-03-01,yes,100\n";
+    secured.load("32", "bindings", "b.csv", bindings, &[]).await.failed(2, "Name it month_max");
     secured.cluster.node.shutdown().await;
 }
 

@@ -1,6 +1,6 @@
 //! Writes the rejected rows of a book in the format of its file, each with its line and the reason.
 
-use super::{BookRows, FileFormat, is_gbk};
+use super::{BookRows, FileFormat, exported, is_gbk};
 use encoding_rs::{GB18030, UTF_16BE};
 use files::{PartialFile, folder_of};
 use runtime::CliError;
@@ -11,11 +11,14 @@ use spreadsheet::text::decode;
 use spreadsheet::workbook::{MERGED_MARKER, NUMBER_MARKER};
 use spreadsheet::xlsx_errors::catch_workbook_errors;
 use std::borrow::Cow;
+use std::time::SystemTime;
 
 /// The names of the columns that are added. If the file has them from an earlier load, the old ones are left out.
 const ADDED_COLUMNS: [&str; 2] = ["source_line", "reject_reason"];
 /// The headings of the added columns.
 const ADDED_HEADINGS: [&str; 2] = ["原行号 source line", "未导入原因 reject reason"];
+/// The heading of the column that is added to the rows of an export, unless they have it.
+const EXPORTED_HEADING: &str = "原导出时间 exported at";
 /// The width of each column in a workbook, in digits.
 const COLUMN_WIDTH: u8 = 22;
 
@@ -27,6 +30,8 @@ pub struct RejectsWriter {
     file: PartialFile,
     format: FileFormat,
     is_gbk: bool,
+    /// The cell for the time of the export, if that column is added.
+    exported_at: Option<String>,
     /// The workbook, if the file is one.
     workbook: Workbook,
     rows: u32,
@@ -34,11 +39,18 @@ pub struct RejectsWriter {
 
 impl RejectsWriter {
     /// Writes the headings. `has_gbk` is true if most rows with Chinese are GB18030.
-    pub fn new(file: PartialFile, rows: &BookRows, has_gbk: bool) -> Result<RejectsWriter, CliError> {
+    pub fn new(
+        file: PartialFile,
+        rows: &BookRows,
+        has_gbk: bool,
+        exported_at: Option<SystemTime>,
+    ) -> Result<RejectsWriter, CliError> {
         let headings = rows.table.headings();
         let format = rows.book.format;
         let is_gbk = is_gbk(headings).unwrap_or(has_gbk);
-        let mut rejects = RejectsWriter { file, format, is_gbk, workbook: Workbook::new(), rows: 0 };
+        let exported_at = exported_at.filter(|_| !rows.has(exported::COLUMN)).map(exported::format);
+        let mut rejects =
+            RejectsWriter { file, format, is_gbk, exported_at, workbook: Workbook::new(), rows: 0 };
         match format {
             FileFormat::Workbook => catch_workbook_errors(&rejects.file.path, || {
                 rejects
@@ -50,21 +62,23 @@ impl RejectsWriter {
             FileFormat::Bytes if is_gbk => {}
             FileFormat::Bytes | FileFormat::Utf16(_) => rejects.write_text(BYTE_ORDER_MARK)?,
         }
-        rejects.write_row(rows, headings, ADDED_HEADINGS)?;
+        let exported_heading = rejects.exported_at.as_ref().map(|_| EXPORTED_HEADING);
+        rejects.write_row(rows, headings, &[&ADDED_HEADINGS, exported_heading.as_slice()].concat())?;
         Ok(rejects)
     }
 
     /// Writes the current row.
     pub fn add(&mut self, rows: &BookRows, reason: &str) -> Result<(), CliError> {
-        self.write_row(rows, rows.table.row(), [&rows.line().to_string(), reason])
+        let line = rows.line().to_string();
+        let exported_at = self.exported_at.clone();
+        self.write_row(
+            rows,
+            rows.table.row(),
+            &[&[&line, reason], exported_at.as_deref().as_slice()].concat(),
+        )
     }
 
-    fn write_row(
-        &mut self,
-        rows: &BookRows,
-        row: &csv::ByteRecord,
-        added: [&str; 2],
-    ) -> Result<(), CliError> {
+    fn write_row(&mut self, rows: &BookRows, row: &csv::ByteRecord, added: &[&str]) -> Result<(), CliError> {
         let names = rows.table.names().iter().map(String::as_str);
         let original_columns = names.enumerate().filter(|(_, name)| !ADDED_COLUMNS.contains(name));
         let cells = original_columns.map(|(position, name)| (name, row.get(position).unwrap_or_default()));
@@ -77,11 +91,12 @@ impl RejectsWriter {
             });
             let path = self.file.path.clone();
             return catch_workbook_errors(&path, || {
-                Ok(self.write_workbook_row(cells.chain(added.map(Cow::Borrowed)))?)
+                Ok(self.write_workbook_row(cells.chain(added.iter().copied().map(Cow::Borrowed)))?)
             });
         }
+        let is_gbk = self.is_gbk;
         let added =
-            added.map(|text| if self.is_gbk { GB18030.encode(text).0 } else { text.as_bytes().into() });
+            added.iter().map(|text| if is_gbk { GB18030.encode(text).0 } else { text.as_bytes().into() });
         let mut line = Vec::new();
         for cell in cells.map(|(name, cell)| protect_cell(name, cell).into()).chain(added) {
             // A byte of a character in GB18030 is never a quotation mark.

@@ -129,7 +129,7 @@ fn rejected_rows_keep_their_form_and_can_be_read_again() {
         fs::write(&file, bytes).expect("written");
         let mut rows = book(&file).and_then(|book| book.rows()).expect("rows");
         let mut rejects =
-            RejectsWriter::new(PartialFile::create(copy.clone()).expect("a file"), &rows, false)
+            RejectsWriter::new(PartialFile::create(copy.clone()).expect("a file"), &rows, false, None)
                 .expect("begun");
         while rows.advance().expect("a row") {
             rejects.add(&rows, "原因").expect("written");

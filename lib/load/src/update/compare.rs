@@ -51,6 +51,7 @@ pub(super) async fn compare(update: &Update<'_>) -> Result<UpdatePlan, CliError>
     let mut plan = UpdatePlan {
         tally: UpdateTally::default(),
         ended: 0,
+        added: 0,
         changed: ExternalSorter::beside(&book.path),
         rejected: ExternalSorter::beside(&book.path),
         conflicts: ExternalSorter::beside(&book.path),
@@ -90,6 +91,7 @@ pub(super) async fn compare(update: &Update<'_>) -> Result<UpdatePlan, CliError>
                 }
                 Finding::Judged { ends_relations, plan: of_person } => {
                     plan.ended += u64::from(ends_relations);
+                    plan.added += u64::from(!ends_relations && of_person.as_ref().is_ok_and(Plan::only_adds));
                     plan.add(rows, of_person)?;
                 }
             }

@@ -5,7 +5,7 @@ use super::change::{Change, ChangeKind};
 use super::row::Facts;
 use crate::agency::{describe_refusal, optional};
 use crate::book::cells::{PERSON, YES_OR_NO};
-use crate::book::{Book, BookRows};
+use crate::book::{Book, BookRows, exported};
 use crate::sorter::ExternalSorter;
 use client::{Caller, Client, Insurance, InsuranceStatus as Status, Outcome, Prepared, v1};
 use files::{PartialFile, with_suffix, write_error};
@@ -13,10 +13,12 @@ use runtime::{CliError, Exit};
 use serde::{Deserialize, Serialize};
 use spreadsheet::sheet::PlainCsvWriter;
 use std::path::PathBuf;
+use std::time::SystemTime;
 use uuid::Uuid;
 
 pub const LAYOUTS: &[&[&str]] = &[&["person", "insurance", "area", "status", "accept"]];
-const HEADINGS: [&str; 7] = ["person", "insurance", "area", "status", "retired", "died_on", "accept"];
+const HEADINGS: [&str; 8] =
+    ["person", "insurance", "area", "status", "retired", "died_on", "accept", exported::COLUMN];
 
 /// A row that contradicts another agency. Deaths come first, because the card goes on paying.
 #[derive(PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
@@ -41,7 +43,11 @@ fn cells(insurance: Insurance, area: &str, status: Status) -> [String; 3] {
 }
 
 /// Writes the file beside the export, if there are conflicts. An earlier one may have decisions, and is never replaced.
-pub(super) fn write(book: &Book, conflicts: ExternalSorter<Conflict>) -> Result<Option<PathBuf>, CliError> {
+pub(super) fn write(
+    book: &Book,
+    exported_at: Option<SystemTime>,
+    conflicts: ExternalSorter<Conflict>,
+) -> Result<Option<PathBuf>, CliError> {
     let mut conflicts = conflicts.into_sorted()?.peekable();
     if conflicts.peek().is_none() {
         return Ok(None);
@@ -52,13 +58,23 @@ pub(super) fn write(book: &Book, conflicts: ExternalSorter<Conflict>) -> Result<
     let mut file = PartialFile::create(temporary.clone())?;
     let mut csv = PlainCsvWriter::new(file.writer());
     csv.write_row(&HEADINGS).map_err(unwritten)?;
+    let exported_at = exported_at.map(exported::format).unwrap_or_default();
     for conflict in conflicts {
         let Conflict { person, facts, .. } = conflict?;
         let [kind, area, status] = cells(facts.insurance, &facts.area.unwrap_or_default(), facts.status);
         let retired = facts.retired.map_or("", |retired| if retired { "yes" } else { "no" });
         let id = Uuid::from_bytes(person).to_string();
-        csv.write_row(&[&id, &kind, &area, &status, retired, &facts.died_on.unwrap_or_default(), ""])
-            .map_err(unwritten)?;
+        csv.write_row(&[
+            &id,
+            &kind,
+            &area,
+            &status,
+            retired,
+            &facts.died_on.unwrap_or_default(),
+            "",
+            &exported_at,
+        ])
+        .map_err(unwritten)?;
     }
     csv.finish().map_err(unwritten)?;
     let later = (2..=u32::MAX).map(|number| book.path.with_extension(format!("conflicts-{number}.csv")));

@@ -25,6 +25,18 @@ pub(super) enum Plan {
     Conflict(Facts),
 }
 
+impl Plan {
+    /// True if it enrols a stranger, or confirms what a binding has said. Neither undoes the word of an agency.
+    pub fn only_adds(&self) -> bool {
+        let Plan::Changes { changes, .. } = self else { return false };
+        matches!(
+            changes[..],
+            [Change::Enrol { kind: ChangeKind::Enrolled, .. }, ..]
+                | [Change::Enrol { kind: ChangeKind::Confirmed, .. }]
+        )
+    }
+}
+
 pub(super) struct Planner<'a> {
     pub scope: &'a Scope,
     pub columns: Columns,
@@ -73,6 +85,7 @@ impl Planner<'_> {
         if is_elsewhere && areas.iter().all(|area| !area.starts_with(self.scope.province())) {
             areas.first().map_or(Ok(()), |area| self.check_area(area))?;
         }
+        let stopped_next_door = person.and_then(|person| self.stopped_next_door(&rows, person));
         if is_elsewhere && !has_death {
             rows.retain(|row| order::weigh(&row.facts, presence.insurance()) != Some(Ordering::Less));
         } else if let Some((person, present)) = person.zip(presence.insurance())
@@ -91,6 +104,18 @@ impl Planner<'_> {
         {
             return Err(ends_other_insurance(person));
         }
+        if let Some((person, other_line)) = person.zip(stopped_next_door)
+            && facts.status == Status::Terminated
+            && person.status() != Status::Terminated
+            && (!person.donors.is_empty() || presence.insurance().is_some_and(|present| present.is_donor))
+        {
+            return Err(tr!(
+                "line {line} terminates the insurance, but line {other} has it stopped in another area. If the termination \
+                 is the later one, load its row alone, which ends the relations. Otherwise send move_within_province",
+                line,
+                other_line
+            ));
+        }
         if is_elsewhere && let Some(plan) = self.unless_it_arrives(facts, presence) {
             return Ok(plan);
         }
@@ -104,6 +129,17 @@ impl Planner<'_> {
             None => self.enrolment(facts, presence)?,
         };
         Ok(changes.map_or(Plan::LeftOut, |changes| Plan::Changes { line: *line, changes }))
+    }
+
+    /// The line of a stopped insurance of the ledger's kind in another area of the province. The person may have moved
+    /// there, which ends no relation, or may have left it long ago.
+    fn stopped_next_door(&self, rows: &[Statement], person: &v1::Person) -> Option<u64> {
+        let is_next_door = |area: &String| *area != person.area && area.starts_with(self.scope.province());
+        let is_stopped = |row: &Facts| row.status == Status::Stopped && order::is_of_same_kind(row, person);
+        let found = rows
+            .iter()
+            .find(|row| is_stopped(&row.facts) && row.facts.area.as_ref().is_some_and(is_next_door));
+        found.map(|row| row.line)
     }
 
     /// Fails if the only row that can be about the ledger's insurance names a district of its area. It would pass for a
