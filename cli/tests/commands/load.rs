@@ -8,6 +8,7 @@ mod update;
 use crate::export::hanging_proxy;
 use crate::person::write_key;
 use crate::program::{CommandOutput, HANG_TIMEOUT, Secured, spawn, start_single_node, text};
+use crate::single_node::keep_in_ledger;
 use client::{Caller, InsuranceStatus, v1};
 use gateway::PersonKey;
 use serde_json::{Value, json};
@@ -32,6 +33,7 @@ impl Secured {
         }
         write_key(secured.path("key"), &format!("\u{feff}{KEY}\r\n"));
         secured.record_keys(&[KEY]).await;
+        keep_in_ledger(&secured.cluster.client, &["32", "41"]).await;
         secured
     }
 
@@ -219,6 +221,7 @@ async fn a_province_with_its_own_book_loads_only_frozen_money() {
 async fn a_load_that_was_killed_goes_on_days_later_with_the_same_counts() {
     let (dir, cluster) = start_single_node().await;
     cluster.done(cluster.national().register_area("320500")).await;
+    keep_in_ledger(&cluster.client, &["32"]).await;
     // Rows that need no transaction make many batches at little cost.
     let person = |number: u64| uuid::Uuid::from_u64_pair(1, number);
     let row = |number: u64| match number {

@@ -1,7 +1,7 @@
 //! `gongji submit` of a file without request ids, interrupted in every way and sent again: nothing is booked twice.
 
 use crate::program::{CommandOutput, gongji, start_single_node, text};
-use crate::single_node::{NODE, SingleNode, address, settings};
+use crate::single_node::{NODE, SingleNode, address, keep_in_ledger, settings};
 use client::v1::{StatusRequest, cluster_client::ClusterClient};
 use node::Node;
 use serde_json::Value;
@@ -41,6 +41,7 @@ impl Fixture {
         let first = fixture.file.with_file_name("first.jsonl");
         fs::write(&first, format!("{AREA}\n{}\n", enrol())).expect("written");
         fixture.submit(&first).await.done("");
+        keep_in_ledger(&fixture.cluster.client, &["32"]).await;
         fixture
     }
 

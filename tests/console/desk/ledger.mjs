@@ -53,6 +53,7 @@ function setUp(effective) {
     ...AREAS.flatMap(area => [{ ...national, register_area: { area } }, { ...national, set_area_open: { area, from: effective } }]),
     JSON.parse(gongji(['scheme', 'policy', '2026-10', '--from', '2099-01-01']).replace(/2099-01-01[^"]*/, effective)),
     { caller: { province: '32' }, set_account_keeping: { province: '32', effective, outside: true } },
+    { caller: { province: '41' }, set_account_keeping: { province: '41', effective, outside: false } },
     ...Object.entries(HOSPITALS).map(([area, institution]) => ({ caller: { province: area.slice(0, 2) },
       register_institution: { institution, kind: 'INSTITUTION_KIND_HOSPITAL', area, wallet_open: true } })));
 }
@@ -71,8 +72,7 @@ export async function startLedger() {
   Object.assign(node, { child, api });
   env.GONGJI_ADDR = api;
   gongji(['cluster', 'init', '--voter', `32000001=${peer},${api}`]);
-  const fingerprint = gongji(['person', 'fingerprint', '--person-key', path('person.key')]).trim();
-  submit({ caller: { national: {} }, set_person_keys: { fingerprints: [fingerprint] } });
+  gongji(['scheme', 'key', path('person.key')]);
   setUp(new Date(LAST_MONTH_AT - 12 * HOUR_MS).toISOString());
   await goTo(LAST_MONTH_AT);
 }
