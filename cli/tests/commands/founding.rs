@@ -7,7 +7,7 @@ use std::time::Duration;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn one_command_starts_the_scheme_by_the_clock_of_the_cluster() {
-    let nation = Secured::new().await;
+    let nation = Secured::with_policy(Default::default(), None).await;
     nation.cluster.later(Duration::from_secs(600));
     nation.issue("wang", "staff/national/wang.fang");
     nation.run("certs", &["status"]).await.done("next: gongji scheme start");

@@ -1,7 +1,9 @@
 //! Runs the program, and checks its output.
 
-use crate::single_node::{NODE, SingleNode, address, settings};
+use crate::single_node::{NODE, SingleNode, address, january, member, settings};
 use client::trust::Name;
+use client::v1::cluster_client::ClusterClient;
+use client::v1::{InitRequest, Policy};
 use client::{Client, Keyring};
 use node::host::clock::Clock;
 use node::trust::issue::{self, Authority};
@@ -158,7 +160,13 @@ impl Secured {
         Secured::with_clock(Clock::default()).await
     }
 
+    /// The ledger has the policy under which relations need an acceptance.
     pub async fn with_clock(clock: Clock) -> Secured {
+        Secured::with_policy(clock, january()).await
+    }
+
+    /// Without a policy, the ledger has that of every new cluster.
+    pub async fn with_policy(clock: Clock, policy: Option<Policy>) -> Secured {
         let dir = tempfile::tempdir().expect("a folder");
         let path = |name: &str| dir.path().join(name).display().to_string();
         let authority =
@@ -179,12 +187,11 @@ impl Secured {
         let settings = Settings { keyring, clock: clock.clone(), ..settings(NODE, Path::new(&path("node"))) };
         let node = Node::start(settings).await.expect("it starts");
         let address = node.api_address().to_string();
-        let voter = format!("{NODE}={},{address}", node.peer_address());
-        gongji(["cluster", "init", "--voter", &voter, "--addr", &address, "--certs", &path("certs")])
-            .await
-            .done("");
         let client = Client::connect_with(&Keyring::open(path("certs")).expect("a keyring"), [address]).await;
-        Secured { cluster: SingleNode { node, clock, client: client.expect("a client") }, dir, authority }
+        let client = client.expect("a client");
+        let request = InitRequest { voters: vec![member(&node)], policy, ..Default::default() };
+        ClusterClient::new(client.operating().channel()).init(request).await.expect("a cluster forms");
+        Secured { cluster: SingleNode { node, clock, client }, dir, authority }
     }
 
     /// Makes one more folder of certificates.
