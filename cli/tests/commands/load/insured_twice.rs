@@ -25,7 +25,8 @@ async fn full_exports_with_persons_who_are_insured_twice_need_nobody() {
         secured.bind("32", &format!("TEST-{number}"), &format!("TEST-10{number}")).await;
     }
 
-    for (job, status) in [("1", "Normal"), ("停保", "Stopped"), ("欠费", "Arrears"), ("1", "Normal")] {
+    for (job, status) in [("1", "Normal"), ("停保", "Stopped"), ("欠费", "Arrears"), ("正常", "Normal")]
+    {
         let at_work: String = (1..=230).map(|number| format!("TEST-{number},310,320500,{job},,\n")).collect();
         secured.update("32", &(at_home("32") + &at_work), &[]).await.done("");
         // A file of changes may have the lower row alone.
