@@ -119,7 +119,9 @@ async fn records_keep_what_is_not_named_and_silence_decides_nothing() {
         "import-relation --donor {DAUGHTER} --beneficiary {child} --kinship child --since 2025-03-01 --direct-month-max 1000 -o json"
     );
     let imported = send(&secured, "32", &import).await.json(0);
-    let relation = imported["events"][0]["relation_imported"]["relation"].as_str().expect("a relation");
+    let mut events = imported["events"].as_array().into_iter().flatten();
+    let relation =
+        events.find_map(|event| event["relation_imported"]["relation"].as_str()).expect("a relation");
     send(&secured, "32", &format!("set-direct-limits --relation {relation} --limits-payment-max 200"))
         .await
         .done("");
