@@ -14,8 +14,9 @@ async fn a_desk_notices_that_the_key_has_changed_and_does_not_start_with_the_old
     ledger.secured.record_keys(&[PERSON_KEY, "the-next-key"]).await;
     identify().await.ok();
     ledger.secured.record_keys(&["the-next-key"]).await;
-    identify().await.refused(409, "WRONG_PERSON_KEY");
+    let answer = identify().await;
 
     desk.kill();
     run(desk.command().into()).await.failed(8, "the pseudonymisation key is not the ledger's");
+    answer.refused(409, "WRONG_PERSON_KEY");
 }
