@@ -30,8 +30,29 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not reach the ledger, so patients pay in cash"
           next: "gongji status, with the gateway's certificate. Keep the gateway running."
+      - alert: GongjiGatewayKeyForeign
+        expr: gongji_gateway_person_key_foreign == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has another pseudonymisation key than the ledger, so patients pay in cash"
+          next: "Put the key that is in force into person_key_file, then systemctl restart gongji-gateway"
+      - alert: GongjiGatewayKeyUnchecked
+        expr: gongji_gateway_person_key_unchecked == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot check its pseudonymisation key"
+          next: "If the ledger answers, ask the national agency to record the key: gongji scheme key FILE"
+      - alert: GongjiGatewayAccountsKeptTwice
+        expr: gongji_gateway_accounts_kept_twice == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The ledger keeps accounts from which the platform behind {{ $labels.instance }} pays, so money can be spent twice"
+          next: "Let the province's book hold its accounts: docs/go-live.md"
       - alert: GongjiGatewayAidLost
-        expr: increase(gongji_gateway_incidents_total{incident=~"aid_lost|cancellation_waits|outcome_unknown|stale_donor_check"}[5m]) > 10
+        expr: increase(gongji_gateway_incidents_total{incident=~"aid_lost|cancellation_waits|claim_waits|outcome_unknown|stale_donor_check"}[5m]) > 10
         for: 5m
         labels: { severity: warning }
         annotations:

@@ -132,7 +132,7 @@ impl Answer {
             if !body.decoded.is_ascii() {
                 self.charset = Charset::of(&body.decoded);
             }
-            self.message = Charset::read(&body.decoded).and_then(|text| Fields::parse(&text));
+            self.message = Fields::parse(&Charset::read(&body.decoded));
         }
         self.body = body;
         self.is_decoded = true;
@@ -176,6 +176,11 @@ impl Answer {
     /// outcome is unknown.
     pub fn is_refused(&self) -> bool {
         self.message.as_ref().and_then(|message| message.text("infcode")).is_some() && !self.is_done()
+    }
+
+    /// The reason of a refusal.
+    pub fn refusal(&self) -> Option<String> {
+        self.message.as_ref().filter(|_| self.is_refused())?.text("err_msg")
     }
 
     /// An object in `output`.

@@ -13,6 +13,9 @@ use std::pin::pin;
 /// The limit of payments that are looked up at the same time.
 pub const MAX_CONCURRENT_LOOKUPS: usize = 64;
 
+/// The longest period that a hospital may reconcile at once.
+const MAX_PERIOD_DAYS: usize = 31;
+
 /// A payment or a refund.
 #[derive(Clone, Debug, Default)]
 pub struct BookRow {
@@ -46,7 +49,7 @@ pub fn clr_type(med_type: &str) -> &'static str {
 pub fn period(data: &Fields, names: [&str; 2]) -> Result<Vec<String>, GatewayError> {
     let from = data.required(names[0])?;
     let to = data.required(names[1])?;
-    clock::days(&from, &to)
+    clock::days(&from, &to, MAX_PERIOD_DAYS)
         .ok_or_else(|| GatewayError::invalid_field(&names.join("、"), "应为 yyyy-MM-dd，且最多 31 天"))
 }
 

@@ -6,8 +6,6 @@ use time::{Date, Month, OffsetDateTime, PrimitiveDateTime, Time, UtcOffset};
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 /// The length of a time in digits, down to the seconds: "20261123101530".
 pub const TIME_DIGITS: usize = 14;
-/// The longest period that a hospital may reconcile at once.
-const MAX_PERIOD_DAYS: usize = 31;
 
 /// The time of this machine.
 pub fn now() -> SystemTime {
@@ -80,16 +78,22 @@ pub fn days_after(day: &str, count: u32) -> Option<Vec<String>> {
     Some((1..=count).map(|number| date(start + DAY * number)).collect())
 }
 
+/// So many days before today, today, and tomorrow, which the ledger may have begun.
+pub fn last_days(count: u32) -> Vec<String> {
+    let first = now() - DAY * count;
+    (0..=count + 1).map(|number| date(first + DAY * number)).collect()
+}
+
 fn midnight(text: &str) -> Option<SystemTime> {
     from_digits(&format!("{}000000", text.get(..10)?.replace('-', "")))
 }
 
-/// The days from one date to another, at most 31. A time of day after a date is ignored.
-pub fn days(from: &str, to: &str) -> Option<Vec<String>> {
+/// The days from one date to another, at most `max`. A time of day after a date is ignored.
+pub fn days(from: &str, to: &str, max: usize) -> Option<Vec<String>> {
     let mut at = midnight(from)?;
     let last = midnight(to)?;
     let mut days = Vec::new();
-    while at <= last && days.len() < MAX_PERIOD_DAYS {
+    while at <= last && days.len() < max {
         days.push(date(at));
         at += DAY;
     }
@@ -120,6 +124,7 @@ mod tests {
 
     #[test]
     fn a_month_is_the_longest_statement() {
+        let days = |from, to| days(from, to, 31);
         assert_eq!(
             days("2026-11-30", "2026-12-01 23:59:59"),
             Some(vec!["2026-11-30".into(), "2026-12-01".into()])

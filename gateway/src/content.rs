@@ -82,10 +82,8 @@ impl Content {
     /// Encodes a changed body like this one. Codings that only a header can announce are dropped with that header.
     pub fn replaced(&self, decoded: Bytes, headers: &mut HeaderMap) -> Content {
         let mut encoded = decoded.clone();
-        if let Some((wide_text, text)) =
-            self.wide_text.and_then(|wide| Some((wide, Charset::read(&decoded)?)))
-        {
-            encoded = wide_text.write(&text).into();
+        if let Some(wide_text) = self.wide_text {
+            encoded = wide_text.write(&Charset::read(&decoded)).into();
         }
         if let Some(coding) = coding_by_magic(&self.encoded).filter(|coding| self.codings == [*coding]) {
             encoded = compress(coding, &encoded).expect("it works in memory").into();

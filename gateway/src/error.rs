@@ -36,10 +36,11 @@ impl GatewayError {
         GatewayError::refused(format!("报文不正确：{field} {reason}"))
     }
 
-    /// The gateway does not speak for the institution, or the ledger does not know it.
+    /// The gateway's certificate does not act for the institution.
     pub fn not_served() -> GatewayError {
-        let text = "fixmedins_code 不是本网关服务的机构，或网关的证书无权代表该机构。测试环境请使用 H41010000001（医院）或 P41010000001（药店）";
-        GatewayError::Refused { reason: Reason::CallerNotYours, text: format!("报文不正确：{text}") }
+        let text = "网关的证书无权代表该机构。请核对 fixmedins_code；无误的，请联系经办机构更换网关的证书"
+            .to_owned();
+        GatewayError::Refused { reason: Reason::CallerNotYours, text }
     }
 
     /// True if the ledger or the platform has given no decision.
@@ -85,6 +86,15 @@ impl From<Error> for GatewayError {
     }
 }
 
+/// True if the node is older than a query. It refuses a gateway's certificate for such a query before it looks for the method.
+pub fn is_unknown_query(error: &Error) -> bool {
+    matches!(
+        error,
+        Error::Rejected { code: tonic::Code::Unimplemented, .. }
+            | Error::Rejected { reason: Some(Reason::MethodNotYours), .. }
+    )
+}
+
 /// The receipt of a transaction that was done.
 pub fn into_receipt(result: Result<Outcome, Error>) -> Result<Receipt, GatewayError> {
     result?.done().map_err(|not_done| match not_done {
@@ -92,4 +102,19 @@ pub fn into_receipt(result: Result<Outcome, Error>) -> Result<Receipt, GatewayEr
         NotDone::Reversed { .. } => GatewayError::refused("该交易已冲正，不能再次办理"),
         NotDone::Unknown(_) => GatewayError::Unknown,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tonic::Code;
+
+    #[test]
+    fn an_older_node_has_two_ways_not_to_know_a_query() {
+        let is_unknown =
+            |code, reason| is_unknown_query(&Error::Rejected { code, reason, message: String::new() });
+        assert!(is_unknown(Code::Unimplemented, None));
+        assert!(is_unknown(Code::PermissionDenied, Some(Reason::MethodNotYours)));
+        assert!(!is_unknown(Code::PermissionDenied, Some(Reason::CallerNotYours)));
+    }
 }

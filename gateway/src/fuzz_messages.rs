@@ -25,7 +25,7 @@ fn fuzz_hospital_messages() {
     let mut files: Vec<_> = files.filter(|path| path.extension().is_some_and(|end| end == "json")).collect();
     files.sort();
     let mut samples: Vec<Vec<u8>> = files.iter().map(|path| fs::read(path).expect("a message")).collect();
-    let text = Charset::read(&samples[0]).expect("a text").into_owned();
+    let text = Charset::read(&samples[0]).into_owned();
     samples.push(text.encode_utf16().flat_map(u16::to_le_bytes).collect());
     samples.push(text.chars().map(u32::from).flat_map(u32::to_be_bytes).collect());
     let test = "--lib fuzz_hospital_messages";
@@ -41,7 +41,7 @@ fn fuzz_hospital_messages() {
     fuzz::run(&format, |bytes| {
         let body =
             Content::decode_blocking(Vec::new(), bytes.to_vec().into(), 1 << 20, &MemoryBudget::new(0));
-        let Some(text) = body.as_ref().ok().and_then(|body| Charset::read(&body.decoded)) else {
+        let Some(text) = body.as_ref().ok().map(|body| Charset::read(&body.decoded)) else {
             return Decoded::Refused("no text".into());
         };
         let request = match Request::read(&text) {

@@ -16,17 +16,16 @@ use crate::refusal::Refusal;
 use crate::sandbox::{Fault, Reply, Sandbox};
 use crate::settings::{Member, Settings};
 use crate::trace;
-use crate::upstream::{Handshake, Upstream};
+use crate::upstream::Upstream;
 use axum::body::to_bytes;
 use axum::http::request::Parts;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use client::Client;
-use i18n::tr;
 use parking_lot::RwLock;
+use runtime::CliError;
 use runtime::monitor::{PROBE_TIMEOUT, Probe};
-use runtime::{CliError, Exit};
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -45,12 +44,12 @@ pub(crate) struct Peer(pub IpAddr);
 pub(crate) struct Credentials {
     pub members: Members,
     pub certificate: Option<ServerCertificate>,
-    authorities: Option<TlsConnector>,
+    pub authorities: Option<TlsConnector>,
 }
 
 impl Credentials {
     /// Checks the settings, and reads their files.
-    fn read(settings: &Settings) -> Result<Credentials, CliError> {
+    pub fn read(settings: &Settings) -> Result<Credentials, CliError> {
         settings.check()?;
         let pair = settings.tls_cert_file.as_deref().zip(settings.tls_key_file.as_deref());
         let certificate =
@@ -101,13 +100,7 @@ impl Gateway {
                 let persons = Persons::new(settings.person_key()?);
                 let upstream =
                     Upstream::new(address, credentials.authorities.clone(), budget.clone(), monitor.clone());
-                let front = Front::new(
-                    client.clone(),
-                    upstream.clone(),
-                    persons,
-                    budget.clone(),
-                    &settings.hold_cancellations,
-                )?;
+                let front = Front::new(client.clone(), upstream.clone(), persons, budget.clone(), settings)?;
                 Platform::Front { front: Box::new(front), upstream: Box::new(upstream) }
             }
             None => Platform::Sandbox(Box::new(Sandbox::new(client.clone(), budget.clone()))),
@@ -125,60 +118,26 @@ impl Gateway {
         })
     }
 
-    /// Checks settings and their files, and tries TLS with the platform. Returns warnings. A platform that is down is only
-    /// one of those, because the service runs this check before each reload.
-    ///
-    /// # Errors
-    /// Those of [`Gateway::new`], and a failure of TLS.
-    pub async fn check(settings: &Settings) -> Result<Vec<String>, CliError> {
-        let credentials = Credentials::read(settings)?;
-        settings.upstream.iter().try_for_each(|_| settings.person_key().map(drop))?;
-        let mut warnings = Vec::new();
-        if credentials.certificate.is_some_and(|certificate| certificate.is_rsa) {
-            warnings.push(tr!(
-                "tls_cert_file has an RSA key: programs that use the TLS of Windows 7, 8 or Server 2012 R2 can connect only if it has an ECDSA key"
-            ));
-        }
-        let Some((address, authorities)) = settings.upstream.as_ref().zip(credentials.authorities) else {
-            return Ok(warnings);
-        };
-        let budget = MemoryBudget::new(settings.max_request_bytes());
-        match Upstream::new(address, Some(authorities), budget, Arc::new(Monitor::new()))
-            .try_handshake()
-            .await
-        {
-            Handshake::Works => {}
-            Handshake::NoAnswer(why) => {
-                warnings.push(tr!(
-                    "TLS with the platform is not checked, because it does not answer: {why}",
-                    why
-                ));
-            }
-            Handshake::Fails(why) => {
-                let error = CliError::new(Exit::Differs, tr!("TLS with the platform fails")).because(why);
-                return Err(error
-                    .next(tr!("the CA file is upstream_ca_file; see \"TLS\" in docs/gateway-operation.md")));
-            }
-        }
-        Ok(warnings)
-    }
-
-    /// Takes the institutions, secrets and certificates of the settings that `read` returns: all or none. Logs the result.
+    /// Takes the institutions, secrets, certificates and held bills of the settings that `read` returns: all or none. Logs the result.
     pub fn reload(&self, read: impl FnOnce() -> Result<Settings, CliError>) {
-        let result = i18n::in_english(|| self.new_credentials(&read()?));
+        let result = i18n::in_english(|| {
+            let new = read()?;
+            self.new_credentials(&new).map(|credentials| (new, credentials))
+        });
         self.has_current_settings.store(result.is_ok(), Ordering::Relaxed);
-        let credentials = match result {
-            Ok(credentials) => credentials,
+        let (new, credentials) = match result {
+            Ok(loaded) => loaded,
             Err(error) => {
                 tracing::error!(why = %error.summary(), "the settings are not reloaded; the former ones stay in force");
                 return;
             }
         };
 
-        if let (Platform::Front { upstream, .. }, Some(authorities)) =
-            (&self.platform, &credentials.authorities)
-        {
-            upstream.connector.trust(authorities.clone());
+        if let Platform::Front { front, upstream } = &self.platform {
+            front.reload(&new);
+            if let Some(authorities) = &credentials.authorities {
+                upstream.connector.trust(authorities.clone());
+            }
         }
         let institutions = credentials.members.listed.len();
         *self.credentials.write() = Arc::new(credentials);
@@ -204,8 +163,13 @@ impl Gateway {
 
     /// The fingerprint of the key for persons. A sandbox has none.
     pub fn person_key(&self) -> Option<String> {
+        self.front().map(Front::person_key)
+    }
+
+    /// The gateway in front of a platform. None for a sandbox.
+    pub(crate) fn front(&self) -> Option<&Front> {
         match &self.platform {
-            Platform::Front { front, .. } => Some(front.person_key()),
+            Platform::Front { front, .. } => Some(front),
             Platform::Sandbox(_) => None,
         }
     }
@@ -222,10 +186,10 @@ impl Gateway {
         self.ledger_probe.is_up(check).await
     }
 
-    /// Warns of settings in the ledger that do not fit a gateway in front of a platform.
-    pub(crate) async fn warn(self: Arc<Self>) {
-        if let Platform::Front { front, .. } = &self.platform {
-            front.warn_of_double_spending(self.settings.institution.keys()).await;
+    /// Follows the settings in the ledger that must fit a gateway in front of a platform.
+    pub(crate) async fn watch_ledger(self: Arc<Self>) {
+        if let Some(front) = self.front() {
+            front.watch_ledger(self.settings.institution.keys()).await;
         }
     }
 
@@ -307,8 +271,8 @@ impl Gateway {
     ) -> Response {
         let member = if let Sender::Listed(member) = sender { Some(member) } else { None };
         let answer = match (&self.platform, sender) {
-            (Platform::Front { upstream, .. }, Sender::Unlisted) => {
-                upstream.forward(head, body.encoded, Charset::Utf8).await
+            (Platform::Front { front, .. }, Sender::Unlisted) => {
+                front.pass_unlisted(request, head, body).await
             }
             (Platform::Front { front, .. }, _) => front.answer(request, member, head, body).await,
             (Platform::Sandbox(sandbox), _) => {

@@ -47,6 +47,11 @@ pub fn institution(msgid: &str) -> Option<&str> {
         .then_some(code)
 }
 
+/// The province of an institution. Its code begins with a letter and the two digits of its province.
+pub fn province(institution: &str) -> Option<&str> {
+    institution.get(1..3).filter(|code| code.bytes().all(|byte| byte.is_ascii_digit()))
+}
+
 /// The times that the request id of a message may have. The first one is for sending it now. A reversal needs all.
 ///
 /// The time is the message's own if the ledger accepts that. Otherwise, it is the beginning of the gateway's time slot.

@@ -22,16 +22,18 @@ pub(crate) enum Incident {
     AmountUnreadable,
     /// Sums or rows may still contain aid, or lack it.
     BooksUncertain,
-    /// A cancellation was refused, because the ledger could not be asked.
+    /// A cancellation was refused, because its aid is not known or cannot go back now.
     CancellationWaits,
     /// A message was refused for another reason, and did not reach the platform.
     Refused,
     /// A share stays cash, because a node without a leader knows of no donor.
     StaleDonorCheck,
+    /// A claim was refused, because its aid is not known or cannot be subtracted.
+    ClaimWaits,
 }
 
 /// The names of the kinds, in their order.
-const NAMES: [&str; 9] = [
+const NAMES: [&str; 10] = [
     "aid_lost",
     "aid_astray",
     "unexamined",
@@ -41,6 +43,7 @@ const NAMES: [&str; 9] = [
     "cancellation_waits",
     "refused",
     "stale_donor_check",
+    "claim_waits",
 ];
 
 static COUNTS: [AtomicU64; NAMES.len()] = [const { AtomicU64::new(0) }; NAMES.len()];

@@ -2,10 +2,12 @@
 
 use crate::error::{GatewayError, into_receipt};
 use crate::ids::{self, MessageHash};
-use crate::lost_days::LostDays;
+use crate::lost_days::{LostDays, is_recent};
 use crate::message::{MoneyTransaction, SETTLEMENTS};
 use crate::{clock, trace};
-use client::v1::{Original, Payment, ReconcileRow, ReviseBill, Settle, Settled, TrackCancellation};
+use client::v1::{
+    Original, Payment, ReconcileRow, ReportLostBill, ReviseBill, Settle, Settled, TrackCancellation,
+};
 use client::{Call, Caller, Client, Outcome, Payee, Reason, Receipt, RequestId, Side, Yuan};
 use std::sync::Arc;
 use std::time::Duration;
@@ -124,6 +126,17 @@ pub struct Paid {
     /// The id of the payment.
     pub payment: String,
     pub parts: Parts,
+}
+
+/// What the ledger knows of a bill.
+#[derive(Debug, Default)]
+pub struct BillRecord {
+    /// The payments with its number, the newest first.
+    pub payments: Vec<Payment>,
+    /// True if it has revisions, as a void bill has.
+    pub is_revised: bool,
+    /// True if a till may have aid on it that a restore has lost.
+    pub may_be_lost: bool,
 }
 
 /// A client of the ledger that acts as one institution, for one message. The payments under the institution's former codes
@@ -370,18 +383,39 @@ impl LedgerClient {
 
     /// The payments with this reference or bill, the newest first. Those under former codes follow.
     pub async fn find(&self, reference: &str) -> Result<Vec<Payment>, GatewayError> {
-        match self.reader().find_payment(&self.institution, reference).await {
-            Ok(read) => Ok(read.value),
+        Ok(self.bill(reference).await?.payments)
+    }
+
+    /// All that the ledger knows of a bill, at one moment.
+    pub async fn bill(&self, bill: &str) -> Result<BillRecord, GatewayError> {
+        let found = match self.reader().find_bill(&self.institution, bill).await {
             // The ledger does not know the institution, or has none with such a code.
-            Err(client::Error::Absent { .. } | client::Error::Malformed { .. }) => Ok(Vec::new()),
-            Err(error) => Err(error.into()),
-        }
+            Err(client::Error::Absent { .. } | client::Error::Malformed { .. }) => {
+                return Ok(BillRecord::default());
+            }
+            found => found?,
+        };
+        // A node of 0.6.0 names a restore beside the header only, and does not say who is catching up.
+        let is_older_node = found.header.is_none_or(|header| header.lost_after.is_none());
+        let lost_after = found.lost_after.filter(|_| is_older_node).and_then(|time| time.try_into().ok());
+        let is_lost_by_time =
+            lost_after.is_some_and(is_recent) && found.payments.is_empty() && !found.is_revised;
+        Ok(BillRecord {
+            may_be_lost: found.may_be_lost || is_lost_by_time,
+            is_revised: found.is_revised,
+            payments: found.payments,
+        })
+    }
+
+    /// Fails unless the nodes take a dry run of the institution from the gateway's certificate.
+    pub async fn try_to_act(&self) -> Result<(), GatewayError> {
+        Ok(self.reader().reverse(RequestId::fresh()).forecast().await.map(drop)?)
     }
 
     /// Fails unless the gateway's certificate acts for the institution. The ledger hides the payments of others, so only
     /// then does "not found" mean that there was no aid.
     pub async fn check_access(&self) -> Result<(), GatewayError> {
-        match self.reader().reverse(RequestId::fresh()).forecast().await.map_err(GatewayError::from) {
+        match self.try_to_act().await {
             Err(error) if error.is_unreachable() => Err(error),
             Err(error) if error.is(Reason::CallerNotYours) => {
                 let found = self.reader().find_payment(&self.institution, "any").await;
@@ -433,6 +467,30 @@ impl LedgerClient {
         let zero = ReviseBill { bill, revision: 1, beneficiary, amount: "0.00".into(), ..Default::default() };
         let result = self.client.call(zero).send().await;
         if is_unsupported(&result) { Ok(()) } else { into_receipt(result).map(drop) }
+    }
+
+    /// Records that a till has aid on a bill that the ledger lacks. Returns false if the rules in force are older than level 9.
+    pub async fn report_lost_bill(&self, bill: String) -> Result<bool, GatewayError> {
+        let result = self.client.call(ReportLostBill { bill }).send().await;
+        if is_unsupported(&result) { Ok(false) } else { into_receipt(result).map(|_| true) }
+    }
+
+    /// The name under which the ledger keeps that a message was reversed, as a void bill.
+    fn reversal_name(&self, msgid: &str) -> String {
+        format!("reversed/{}", hex::encode(self.hash("reversed", msgid)))
+    }
+
+    /// Keeps the reversal of a message for ever, if a restore may have lost that message. The ledger forgets request ids
+    /// after a day, and a till's file from before the reversal would then enter the message again.
+    pub async fn keep_reversal(&self, msgid: &str) -> Result<(), GatewayError> {
+        let name = self.reversal_name(msgid);
+        if self.bill(&name).await?.may_be_lost { self.void_bill(name).await } else { Ok(()) }
+    }
+
+    /// True if a gateway has [kept](Self::keep_reversal) the reversal of a message. That may have had no `psn_no`.
+    pub async fn has_kept_reversal(&self, msgid: &str) -> Result<bool, GatewayError> {
+        let names = [self.reversal_name(msgid), self.clone().for_patient(None).reversal_name(msgid)];
+        Ok(self.bill(&names[0]).await?.is_revised || self.bill(&names[1]).await?.is_revised)
     }
 
     /// The payments of a message, the newest first. Another patient's message may have the same id.

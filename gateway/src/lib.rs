@@ -8,7 +8,8 @@
 //! * `handler` answers a request, once `members` has checked its signature. `message` and `fields` parse and write messages.
 //! * `ledger` pays and undoes payments, with the request ids of `ids`. `upstream` forwards requests to the platform.
 //! * `answer` reads and edits the platform's answers. `content` decodes bodies, and `redirect` keeps redirects at the gateway.
-//! * `person` finds the ids of the patients whom the platform names.
+//! * `person` finds the ids of the patients whom the platform names, with a key that `key_status` compares with the ledger's.
+//! * [`check`] examines settings before they are used.
 //! * `archive` reads and writes files, and `budget` limits the memory of all that are in progress.
 //! * `patient_locks` serializes the messages about one patient.
 //! * `monitor`, `trace` and `incidents` have the metrics and the log lines.
@@ -21,6 +22,7 @@ mod answer;
 mod archive;
 mod book;
 mod budget;
+pub mod check;
 mod clock;
 mod content;
 mod error;
@@ -31,6 +33,7 @@ mod fuzz_messages;
 mod handler;
 pub mod ids;
 mod incidents;
+mod key_status;
 mod ledger;
 mod lost_days;
 mod members;
@@ -52,4 +55,5 @@ pub use handler::{Gateway, example};
 pub use identity::{DocumentFault, IdentityDocument, OddNumbers, PersonKey, half_width};
 pub use ids::{bill as bill_in_ledger, position as sandbox_position};
 pub use incidents::counts as incident_counts;
+pub use key_status::KeyStatus;
 pub use settings::Settings;

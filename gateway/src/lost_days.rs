@@ -1,36 +1,58 @@
 //! The days whose payments a restore may have lost. Their rows are [entered again](crate::reentry) on later days of the ledger.
 
 use crate::clock;
-use crate::error::GatewayError;
+use crate::error::{GatewayError, is_unknown_query};
+use crate::ids;
 use client::Client;
-use client::v1::ServerInfoRequest;
-use client::v1::cluster_client::ClusterClient;
+use client::v1::Restore;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
-use uuid::Uuid;
 
 /// The time by which a platform's clock may be behind the ledger's.
 pub const CLOCK_MARGIN: Duration = Duration::from_secs(10 * 60);
-const INFO_TIMEOUT: Duration = Duration::from_secs(5);
+/// The time for which a province is catching up if the nodes cannot say, as those of 0.6.0.
+const CATCH_UP_TIME: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 
 /// The days from the last payment that the last restore has kept until that restore.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LostDays {
-    first: String,
+    lost_after: SystemTime,
     restored_at: SystemTime,
+    /// True until the institution's province has entered what was lost.
+    pub is_catching_up: bool,
 }
 
 impl LostDays {
-    /// Asks the ledger. Returns none if it was never restored, or does not know the institution.
+    /// Asks the ledger. Returns none if it was never restored.
     pub async fn ask(client: &Client, institution: &str) -> Result<Option<LostDays>, GatewayError> {
-        let lost_after = match client.lost_after(institution).await {
-            Ok(read) => read.value,
-            Err(client::Error::Absent { .. } | client::Error::Malformed { .. }) => None,
-            Err(error) => return Err(error.into()),
+        let restore = match client.restore().await {
+            Err(error) if is_unknown_query(&error) => return LostDays::ask_older(client, institution).await,
+            read => read?.value,
         };
-        let Some(lost_after) = lost_after else { return Ok(None) };
-        // The machine that has restored it may have had a wrong clock.
-        let restored_at = restored_at(client).await.ok_or(GatewayError::NotSent)?.max(lost_after);
-        Ok(Some(LostDays { first: clock::date(at_platform(lost_after)), restored_at }))
+        Ok(restore.map(|restore| {
+            let [restored_at, lost_after] = times(&restore);
+            LostDays {
+                lost_after,
+                // The machine that has restored it may have had a wrong clock.
+                restored_at: restored_at.max(lost_after),
+                is_catching_up: restore
+                    .catching_up
+                    .iter()
+                    .any(|code| Some(&**code) == ids::province(institution)),
+            }
+        }))
+    }
+
+    /// Asks a node of 0.6.0, which knows only the beginning of the loss.
+    async fn ask_older(client: &Client, institution: &str) -> Result<Option<LostDays>, GatewayError> {
+        let lost_after = match client.lost_after(institution).await {
+            Err(client::Error::Absent { .. } | client::Error::Malformed { .. }) => None,
+            read => read?.value,
+        };
+        Ok(lost_after.map(|lost_after| {
+            let is_catching_up = is_recent(lost_after);
+            let restored_at = if is_catching_up { clock::now().max(lost_after) } else { lost_after };
+            LostDays { lost_after, restored_at, is_catching_up }
+        }))
     }
 
     /// The day of the restore.
@@ -38,21 +60,25 @@ impl LostDays {
         clock::date(self.restored_at)
     }
 
-    /// True if a day of a platform is one of them.
-    pub fn contains(&self, day: &str) -> bool {
-        *self.first <= *day && *day <= *self.last()
+    /// True if one of some days of a platform is among them.
+    pub fn overlaps(&self, days: &[String]) -> bool {
+        let lost = clock::date(at_platform(self.lost_after))..=self.last();
+        days.iter().any(|day| lost.contains(day))
     }
+}
+
+/// The time of a restore, and the time after which it has lost payments.
+pub fn times(restore: &Restore) -> [SystemTime; 2] {
+    [restore.restored_at, restore.lost_after]
+        .map(|time| time.and_then(|time| time.try_into().ok()).unwrap_or(UNIX_EPOCH))
+}
+
+/// True if the provinces may still be catching up with a loss, by its time alone.
+pub fn is_recent(lost_after: SystemTime) -> bool {
+    clock::now() < lost_after + CATCH_UP_TIME
 }
 
 /// The earliest time that a platform's clock may show at a time of the ledger.
 pub fn at_platform(time: SystemTime) -> SystemTime {
     time.max(UNIX_EPOCH + CLOCK_MARGIN) - CLOCK_MARGIN
-}
-
-/// Reads the time of the restore from the cluster's id, at the node that has answered last.
-pub async fn restored_at(client: &Client) -> Option<SystemTime> {
-    let mut node = ClusterClient::new(client.channel());
-    let info = tokio::time::timeout(INFO_TIMEOUT, node.server_info(ServerInfoRequest {})).await.ok()?.ok()?;
-    let (seconds, nanos) = Uuid::parse_str(&info.get_ref().cluster).ok()?.get_timestamp()?.to_unix();
-    Some(UNIX_EPOCH + Duration::new(seconds, nanos))
 }

@@ -25,18 +25,27 @@ pub enum Charset {
 }
 
 impl Charset {
-    /// The encoding of a text.
+    /// The encoding of a text. Programs that shorten a field by bytes leave the beginning of a character in it.
     pub fn of(bytes: &[u8]) -> Charset {
-        if std::str::from_utf8(bytes).is_ok() { Charset::Utf8 } else { Charset::Gbk }
+        if str::from_utf8(bytes).is_ok() {
+            return Charset::Utf8;
+        }
+        // Chinese characters begin with such a byte in UTF-8. In GBK, only rare ones do.
+        let begins_character = |byte: &u8| *byte >= 0xe0;
+        let has_only_cuts =
+            bytes.utf8_chunks().all(|chunk| chunk.invalid().first().is_none_or(begins_character));
+        let has_whole_one =
+            bytes.utf8_chunks().any(|chunk| chunk.valid().as_bytes().iter().any(begins_character));
+        let is_gbk = || GB18030.decode_without_bom_handling_and_without_replacement(bytes).is_some();
+        if has_only_cuts && (has_whole_one || !is_gbk()) { Charset::Utf8 } else { Charset::Gbk }
     }
 
-    /// Reads a text in UTF-8, or else in GBK.
-    pub fn read(bytes: &[u8]) -> Option<Cow<'_, str>> {
-        if let (text, false) = UTF_8.decode_with_bom_removal(bytes) {
-            return Some(text);
+    /// Reads a text in UTF-8 or GBK. Invalid characters are replaced, because a lenient program would read the rest.
+    pub fn read(bytes: &[u8]) -> Cow<'_, str> {
+        match Charset::of(bytes) {
+            Charset::Utf8 => UTF_8.decode_with_bom_removal(bytes).0,
+            Charset::Gbk => GB18030.decode_without_bom_handling(bytes).0,
         }
-        let (text, is_broken) = GB18030.decode_without_bom_handling(bytes);
-        if is_broken { None } else { Some(text) }
     }
 
     /// Writes a text.
@@ -67,8 +76,8 @@ pub struct Quirks {
     pub aid_beside_account: bool,
     /// True if `stmt_rslt` is one digit.
     pub stmt_rslt_as_digit: bool,
-    /// True if `cainfo` does not cover `input`, so that the gateway may change that. None if only the platform knows.
-    pub input_unsigned: Option<bool>,
+    /// True if the platform checks `input` against `cainfo`, so that the gateway cannot change it.
+    pub is_input_signed: bool,
 }
 
 impl Quirks {
@@ -125,7 +134,7 @@ pub fn mentions(body: &[u8], name: &str) -> bool {
 /// True if a body is meant as a message of the national interface, even if it is a broken one.
 pub fn is_national(body: &[u8]) -> bool {
     may_be_message(body)
-        && match Charset::read(body).and_then(|text| Fields::parse(&text)) {
+        && match Fields::parse(&Charset::read(body)) {
             Some(head) => head.text("infno").is_some(),
             None => mentions(body, "infno"),
         }
@@ -169,9 +178,7 @@ pub struct Request {
 impl Request {
     /// Reads a request in UTF-8 or GBK.
     pub fn decode(body: &[u8]) -> Result<Request, GatewayError> {
-        let text = Charset::read(body)
-            .ok_or_else(|| GatewayError::refused("报文不正确：既不是 UTF-8 也不是 GBK"))?;
-        Request::read(&text)
+        Request::read(&Charset::read(body))
     }
 
     /// Reads a request. Fields that are not needed may be missing.
@@ -291,11 +298,22 @@ mod tests {
     fn texts_come_in_two_encodings() {
         let text = r#"{"opter_name":"测试"}"#;
         for charset in [Charset::Utf8, Charset::Gbk] {
-            assert_eq!(Charset::read(&charset.write(text.into())).as_deref(), Some(text));
+            assert_eq!(Charset::read(&charset.write(text.into())), text);
         }
         let marked = format!("\u{feff}{text}");
-        assert_eq!(Charset::read(marked.as_bytes()).as_deref(), Some(text));
-        assert_eq!(Charset::read(&[0xff, 0xff]), None);
+        assert_eq!(Charset::read(marked.as_bytes()), text);
+    }
+
+    #[test]
+    fn a_character_that_is_cut_spoils_nothing_else() {
+        for (charset, kept_bytes) in [(Charset::Utf8, 1), (Charset::Utf8, 2), (Charset::Gbk, 1)] {
+            for name in ["测", "测试", "测试医院"] {
+                let cut = &charset.write("甲".into())[..kept_bytes];
+                let bytes = [&charset.write(format!(r#"{{"name":"{name}"#)), cut, br#"","fee":5}"#].concat();
+                assert_eq!(Charset::of(&bytes), charset);
+                assert_eq!(Charset::read(&bytes), format!(r#"{{"name":"{name}{}","fee":5}}"#, '\u{fffd}'));
+            }
+        }
     }
 
     #[test]

@@ -4,7 +4,6 @@ use crate::fields::Fields;
 use identity::{IdentityDocument, OddNumbers, PersonKey};
 use parking_lot::RwLock;
 use std::collections::HashMap;
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 use tokio::time::Instant;
 use uuid::Uuid;
@@ -15,10 +14,6 @@ const MAX_KNOWN_PERSONS: usize = 2_000_000;
 /// The time for which the platform's word about a `psn_no` holds. A wrong number may be corrected there, and its id then
 /// goes to the true owner of the number.
 const KNOWN_FOR: Duration = Duration::from_secs(24 * 60 * 60);
-
-/// The number of unknown patients in a row after which the key is probably another one than that of the
-/// agencies. Most patients take no part in mutual aid.
-const UNKNOWN_PATIENTS_BEFORE_WARNING: u32 = 500;
 
 /// A patient, as the platform has named them.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -41,14 +36,12 @@ pub struct Persons {
     /// The key from which the ids follow.
     pub key: PersonKey,
     known: RwLock<HashMap<String, KnownPatient>>,
-    /// The number of patients in a row whom the ledger did not know.
-    unknown_in_a_row: AtomicU32,
 }
 
 impl Persons {
     /// An empty cache.
     pub fn new(key: PersonKey) -> Persons {
-        Persons { key, known: RwLock::default(), unknown_in_a_row: AtomicU32::new(0) }
+        Persons { key, known: RwLock::default() }
     }
 
     /// The patient of an answer: by its identity document, or as a recent answer has named this `psn_no`. Remembers
@@ -98,18 +91,6 @@ impl Persons {
             known.clear();
         }
         known.insert(psn_no, KnownPatient { patient, named_at: Instant::now() });
-    }
-
-    /// Records if the ledger knew a patient. Warns if it seems to know nobody.
-    pub fn record_lookup(&self, is_unknown: bool) {
-        if !is_unknown {
-            self.unknown_in_a_row.store(0, Ordering::Relaxed);
-        } else if (self.unknown_in_a_row.fetch_add(1, Ordering::Relaxed) + 1)
-            .is_multiple_of(UNKNOWN_PATIENTS_BEFORE_WARNING)
-        {
-            let key = self.key.fingerprint();
-            tracing::warn!(%key, "the ledger did not know the last {UNKNOWN_PATIENTS_BEFORE_WARNING} patients; compare the key of person_key_file with that of the agencies");
-        }
     }
 }
 

@@ -2,15 +2,15 @@
 //!
 //! Each gets the names that a gateway would give it, so that later messages find it. Whatever the ledger has a record of
 //! is left alone, so a second run changes nothing, even after the tills have gone on. A bill that is in [`Doubt`] is only listed.
+//! The ledger is told of each listed bill whose aid it lacks, so that gateways go on holding its cancellation.
 
 mod doubt;
 
 pub use doubt::Doubt;
 
-use crate::error::GatewayError;
+use crate::error::{GatewayError, is_unknown_query};
 use crate::ledger::{LedgerClient, Share, fen};
-use crate::lost_days::restored_at;
-use crate::{book, ids};
+use crate::{book, ids, lost_days};
 use client::v1::{CancellationStep as Step, Payment, TrackCancellation};
 use client::{Client, Reason, RequestId, Yuan};
 use std::collections::{BTreeMap, BTreeSet};
@@ -38,10 +38,8 @@ pub struct TillRow {
     pub psn_no: String,
     /// The patient in the ledger. Empty where no payment can follow from the row.
     pub person: String,
-    /// The aid, without a sign.
+    /// The ledger's part of the aid, without a sign.
     pub aid: Yuan,
-    /// True if it is certain that the platform's own family aid is no part of that.
-    pub is_aid_of_ledger: bool,
     /// `insutype`, `clr_type` and `clr_optins`.
     pub classes: [String; 3],
     /// The platform's day of it: "2026-10-03".
@@ -67,6 +65,19 @@ pub struct Difference {
     pub is_refunded: bool,
     /// The reason why nothing of the bill was entered.
     pub doubt: Option<Doubt>,
+    /// The institution and the `setl_id` under which the ledger has paid, if they are not those of the rows.
+    pub paid_as: Option<(String, String)>,
+    /// What keeps a gateway from cancelling the bill in cash. None if nothing needs to, or after a dry run.
+    pub hold: Option<Hold>,
+}
+
+/// The place that says that a bill's cancellation must wait.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Hold {
+    /// The ledger has marked the bill as lost.
+    InLedger,
+    /// The ledger cannot mark it, so the settings of the gateways must name it.
+    InSettings,
 }
 
 /// The result of a run.
@@ -87,6 +98,10 @@ pub enum Interruption {
     Restored,
     /// The nodes refuse the time in this machine's request ids.
     WrongClock,
+    /// The node that has answered is older than this program, or does not let this certificate ask for the restore.
+    OlderNode,
+    /// The certificate does not act for this institution.
+    NotServed(String),
     /// The nodes do not take the row with this `setl_id` from this certificate. The text is in Chinese.
     Rejected(String, String),
 }
@@ -107,6 +122,8 @@ impl TillRow {
 
     fn interruption(&self, error: GatewayError) -> Interruption {
         match error {
+            _ if error.is(Reason::CallerNotYours) => Interruption::NotServed(self.institution.clone()),
+            _ if is_wrong_clock(&error) => Interruption::WrongClock,
             GatewayError::Refused { text, .. } => Interruption::Rejected(self.setl_id.clone(), text),
             GatewayError::NotSent | GatewayError::Unknown => Interruption::NoAnswer,
         }
@@ -116,8 +133,6 @@ impl TillRow {
     async fn enter(&self, ledger: &LedgerClient) -> Result<bool, GatewayError> {
         match (self.payment(ledger).await?, &self.cancels) {
             (None, None) if !self.is_void => self.pay(ledger).await?,
-            // No money moves, but an older file cannot pay it afterwards.
-            (None, None) => return ledger.void_bill(ids::bill(&self.setl_id)).await.map(|()| false),
             (Some(payment), None) if self.is_void && !payment.reversed => {
                 ledger.under_code(&payment.institution).reverse_payment(&payment).await?;
             }
@@ -149,8 +164,11 @@ impl TillRow {
             id = ledger.present_request(SETTLEMENT, &self.msgid);
             forecast = ledger.forecast(id, &share).await;
         }
-        if forecast?.cash > 0 {
-            return Err(GatewayError::Refused { reason: Reason::NotCovered, text: String::new() });
+        let parts = forecast?;
+        if parts.cash > 0 {
+            let is_uncovered = parts.skip_reason == Reason::QuotaUncovered;
+            let reason = if is_uncovered { Reason::QuotaUncovered } else { Reason::NotCovered };
+            return Err(GatewayError::Refused { reason, text: String::new() });
         }
         ledger.settle(id, &share).await.map(drop)
     }
@@ -178,6 +196,10 @@ impl TillRow {
     }
 }
 
+fn is_wrong_clock(error: &GatewayError) -> bool {
+    error.is(Reason::RequestTooEarly) || error.is(Reason::RequestExpired)
+}
+
 /// What the relatives have paid at first, in fen.
 fn first_aid(payment: &Payment) -> i64 {
     payment.legs.iter().map(|leg| fen(&leg.amount)).sum()
@@ -186,10 +208,7 @@ fn first_aid(payment: &Payment) -> i64 {
 /// The ledger's aid in the till's books, by the rows of a bill. Its settlement may be from before the file.
 fn aid_at_till(rows: &[&TillRow], payment: Option<&Payment>) -> i64 {
     let paid = payment.map(first_aid);
-    let aid = |row: &&TillRow| match paid {
-        Some(paid) if !row.is_aid_of_ledger => paid.min(row.aid.fen().cast_signed()),
-        _ => row.aid.fen().cast_signed(),
-    };
+    let aid = |row: &&TillRow| row.aid.fen().cast_signed();
     if rows.iter().any(|row| row.is_void && row.cancels.is_none()) {
         return 0;
     }
@@ -241,6 +260,8 @@ pub async fn reenter(
 
     let mut bills: BTreeMap<_, Vec<&TillRow>> = BTreeMap::new();
     rows.iter().for_each(|row| bills.entry(row.bill()).or_default().push(row));
+    let restore = last_restore(client).await?;
+    let lost_after = restore.map(|[_, last]| lost_after.map_or(last, |earlier| earlier.min(last)));
     let evidence = doubt::Evidence::new(&rows, lost_after);
     let mut doubts = BTreeMap::new();
     for (bill, rows) in &bills {
@@ -249,9 +270,6 @@ pub async fn reenter(
         doubts.extend(doubt.map(|doubt| (*bill, doubt)));
     }
 
-    let cluster_time = async || restored_at(client).await.ok_or(Interruption::NoAnswer);
-    // Without a bill, no node has answered yet.
-    let first_cluster_time = if bills.is_empty() { None } else { Some(cluster_time().await?) };
     let mut report = Report::default();
     let mut reasons = BTreeMap::new();
     let mut open: Vec<&TillRow> = if is_dry_run { Vec::new() } else { in_order_of_entry(&rows) };
@@ -263,9 +281,7 @@ pub async fn reenter(
         for row in &open {
             match row.enter(&row.ledger(client)).await {
                 Ok(is_entered) => report.entered += u64::from(is_entered),
-                Err(error) if error.is(Reason::RequestTooEarly) || error.is(Reason::RequestExpired) => {
-                    return Err(Interruption::WrongClock);
-                }
+                Err(error) if is_wrong_clock(&error) => return Err(Interruption::WrongClock),
                 Err(GatewayError::Refused { reason, .. }) if reason != Reason::Unspecified => {
                     _ = reasons.insert(row.bill(), reason)
                 }
@@ -279,35 +295,99 @@ pub async fn reenter(
     }
 
     for (bill, rows) in bills {
-        let row = rows[0];
-        let payment = row.payment(&row.ledger(client)).await.map_err(|error| row.interruption(error))?;
-        let till = aid_at_till(&rows, payment.as_ref());
-        let reason = reasons.get(&bill).copied();
-        let ledger = payment
-            .iter()
-            .flat_map(|payment| &payment.legs)
-            .map(|leg| fen(&leg.amount) - fen(&leg.refunded))
-            .sum();
-        let is_outdated =
-            till != ledger && payment.as_ref().is_some_and(|payment| doubt::has_gone_on(payment, &rows));
-        let doubt = doubts.get(&bill).copied().or(reason.and_then(Doubt::of_refusal));
-        let doubt = doubt.or(is_outdated.then_some(Doubt::Reversed));
-        // A cancelled bill moves no money. But the sums of its days would keep its aid, and a reversal would bring it back unpaid.
-        let is_missing = payment.is_none() && rows.iter().any(|row| row.cancels.is_none() && !row.is_void);
-        if till != ledger || doubt.is_some() || is_missing {
-            report.differences.push(Difference {
-                institution: row.institution.clone(),
-                setl_id: bill.1.to_owned(),
-                till,
-                ledger,
-                reason,
-                is_refunded: payment.is_some() && ledger == 0,
-                doubt,
-            });
-        }
+        let outcome = Outcome { doubt: doubts.get(&bill).copied(), reason: reasons.get(&bill).copied() };
+        let difference = conclude(client, &rows, outcome, is_dry_run).await;
+        report.differences.extend(difference.map_err(|error| rows[0].interruption(error))?);
     }
-    match first_cluster_time {
-        Some(first) if first != cluster_time().await? => Err(Interruption::Restored),
+    match last_restore(client).await? {
+        now if now != restore => Err(Interruption::Restored),
         _ => Ok(report),
     }
+}
+
+/// The time of the last restore, and the time after which it has lost payments.
+async fn last_restore(client: &Client) -> Result<Option<[SystemTime; 2]>, Interruption> {
+    match client.restore().await {
+        Ok(read) => Ok(read.value.as_ref().map(lost_days::times)),
+        Err(error) if is_unknown_query(&error) => Err(Interruption::OlderNode),
+        Err(_) => Err(Interruption::NoAnswer),
+    }
+}
+
+/// What has kept the rows of a bill from being entered.
+#[derive(Clone, Copy)]
+struct Outcome {
+    doubt: Option<Doubt>,
+    reason: Option<Reason>,
+}
+
+/// Compares the rows of a bill with the ledger after a run, and records what they say of a bill without a payment.
+async fn conclude(
+    client: &Client,
+    rows: &[&TillRow],
+    Outcome { doubt, reason }: Outcome,
+    is_dry_run: bool,
+) -> Result<Option<Difference>, GatewayError> {
+    let row = rows[0];
+    let ledger = row.ledger(client);
+    let payment = row.payment(&ledger).await?;
+    let till = aid_at_till(rows, payment.as_ref());
+    let doubt = doubt.or(reason.and_then(Doubt::of_refusal));
+    let is_misnamed =
+        payment.is_none() && matches!(doubt, Some(Doubt::OtherNumber | Doubt::OtherInstitution));
+    let other_payment = if is_misnamed { doubt::misnamed_payment(client, rows).await? } else { None };
+    let legs = payment.iter().chain(&other_payment).flat_map(|payment| &payment.legs);
+    let paid = legs.map(|leg| fen(&leg.amount) - fen(&leg.refunded)).sum();
+    let is_outdated =
+        till != paid && payment.as_ref().is_some_and(|payment| doubt::has_gone_on(payment, rows));
+    let doubt = doubt.or(is_outdated.then_some(Doubt::Reversed));
+
+    let hold =
+        if payment.is_none() && !is_dry_run { record_unpaid(&ledger, rows, doubt).await } else { Ok(None) };
+    let hold = match hold {
+        // The restore has lost its registration, too.
+        Err(error) if error.is(Reason::InstitutionUnknown) => Some(Hold::InSettings),
+        hold => hold?,
+    };
+    // A cancelled bill moves no money. But the sums of its days would keep its aid, and a reversal would bring it back unpaid.
+    let is_missing = payment.is_none() && has_valid_settlement(rows);
+    Ok((till != paid || doubt.is_some() || is_missing).then(|| Difference {
+        institution: row.institution.clone(),
+        setl_id: row.bill().1.to_owned(),
+        till,
+        ledger: paid,
+        reason,
+        is_refunded: payment.is_some() && paid == 0,
+        doubt,
+        paid_as: other_payment.map(|payment| (payment.institution, payment.bill)),
+        hold,
+    }))
+}
+
+fn has_valid_settlement(rows: &[&TillRow]) -> bool {
+    rows.iter().any(|row| row.cancels.is_none() && !row.is_void)
+}
+
+/// Tells the ledger whether a till still has aid on a bill without a payment. No money moves. If the till has none, the
+/// bill becomes void, so that no other file pays it afterwards.
+async fn record_unpaid(
+    ledger: &LedgerClient,
+    rows: &[&TillRow],
+    doubt: Option<Doubt>,
+) -> Result<Option<Hold>, GatewayError> {
+    let bill = ids::bill(rows[0].bill().1);
+    let has_settlement = rows.iter().any(|row| row.cancels.is_none());
+    let is_reversed = has_settlement && !has_valid_settlement(rows);
+    let is_cancelled = rows.iter().any(|row| row.cancels.is_some() && !row.is_void);
+    let is_revised = ledger.bill(&bill).await?.is_revised;
+    if is_reversed || is_cancelled && doubt == Some(Doubt::SettlementMissing) {
+        if !is_revised {
+            ledger.void_bill(bill).await?;
+        }
+        return Ok(None);
+    }
+    if is_revised {
+        return Ok((!is_cancelled).then_some(Hold::InSettings));
+    }
+    Ok(Some(if ledger.report_lost_bill(bill).await? { Hold::InLedger } else { Hold::InSettings }))
 }

@@ -1,7 +1,9 @@
 //! The listeners: connections, timeouts, admission at overload, and the pages for monitoring.
 
 use crate::budget::{LARGE_MESSAGE_BYTES, MESSAGE_COPIES, Reservation};
+use crate::front::Front;
 use crate::handler::{Gateway, Peer};
+use crate::key_status::KeyStatus;
 use crate::refusal::Refusal;
 use crate::settings::MIB;
 use axum::Router;
@@ -71,7 +73,11 @@ impl Gateway {
         monitoring: Option<TcpListener>,
         stop: impl Future<Output = ()>,
     ) {
-        let warning = tokio::spawn(self.clone().warn());
+        // The first patient must not be taken for one without donors because of another key.
+        if let Some(front) = self.front() {
+            front.check_key().await;
+        }
+        let watching = tokio::spawn(self.clone().watch_ledger());
         let server = Arc::new(Server::new(self, monitoring.is_some()));
         let monitoring = monitoring.map(|listener| tokio::spawn(server.clone().monitor(listener)));
         let shutdown = GracefulShutdown::new();
@@ -105,7 +111,7 @@ impl Gateway {
 
         // Load balancers see at once that they must use another gateway.
         drop((listener, stopping));
-        monitoring.iter().chain([&warning]).for_each(tokio::task::JoinHandle::abort);
+        monitoring.iter().chain([&watching]).for_each(tokio::task::JoinHandle::abort);
         shutdown.shutdown().await;
         // Requests go on after their hospitals have hung up, so this waits for all their permits.
         drop(server.requests.acquire_many(server.gateway.settings.max_requests).await);
@@ -302,7 +308,9 @@ impl Server {
     async fn readiness(&self, needs_ledger: bool) -> Response {
         let ledger = async { if needs_ledger { Some(self.gateway.ledger_is_up().await) } else { None } };
         let (platform, ledger) = tokio::join!(self.gateway.platform_is_up(), ledger);
-        monitor::readiness([("platform", platform), ("ledger", ledger)]).into_response()
+        let key = self.gateway.front().and_then(Front::key_status);
+        let key = (needs_ledger && key == Some(KeyStatus::Foreign)).then_some(false);
+        monitor::readiness([("platform", platform), ("ledger", ledger), ("person_key", key)]).into_response()
     }
 
     async fn metrics(&self) -> String {
@@ -326,6 +334,15 @@ impl Server {
         gauge("last_reload_successful", "0 while the last reload has been refused", f64::from(is_current));
         if let Some(is_up) = platform {
             gauge("platform_up", "1 while the platform answers", f64::from(is_up));
+        }
+        if let Some(front) = gateway.front() {
+            let key = front.key_status();
+            let is_foreign = key == Some(KeyStatus::Foreign);
+            let is_unchecked = matches!(key, None | Some(KeyStatus::NoneRecorded));
+            gauge("person_key_foreign", "1 while the ledger has another key", f64::from(is_foreign));
+            gauge("person_key_unchecked", "1 while the ledger has named no key", f64::from(is_unchecked));
+            let help = "1 while the ledger keeps accounts that the platform pays from";
+            gauge("accounts_kept_twice", help, f64::from(front.may_spend_twice()));
         }
         if let Some(certificate) = &credentials.certificate {
             gauge(

@@ -12,7 +12,7 @@ use runtime::settings::{SettingsFile, given_twice, value};
 use serde::Deserialize;
 use std::collections::BTreeMap;
 use std::fs;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 
 const CHECK_COMMAND: &str = "gongji gateway --check --config";
@@ -33,10 +33,14 @@ pub struct Settings {
     pub tls_cert_file: Option<PathBuf>,
     /// The key of this certificate.
     pub tls_key_file: Option<PathBuf>,
+    /// True if a proxy encrypts the connections that leave this machine, so that the gateway may do without TLS.
+    pub plain: bool,
     /// True if messages of institutions without a section go to the platform, without aid.
     pub pass_unlisted: bool,
-    /// The `setl_id` of each settlement whose aid a restored ledger lacks, or `*` for any. Their cancellations are refused.
+    /// The `setl_id` of each settlement whose aid the ledger lacks without knowing it. Their cancellations are refused.
     pub hold_cancellations: Vec<String>,
+    /// Further words with which the platform refuses to cancel a settlement that is cancelled already.
+    pub already_cancelled: Vec<String>,
     /// The limit of a request's size in bytes. Files with the payments of a month are the largest requests.
     #[serde(deserialize_with = "value::deserialize_size")]
     pub max_request_size: Option<u64>,
@@ -66,8 +70,10 @@ impl Default for Settings {
             upstream_ca_file: None,
             tls_cert_file: None,
             tls_key_file: None,
+            plain: false,
             pass_unlisted: false,
             hold_cancellations: Vec::new(),
+            already_cancelled: Vec::new(),
             max_request_size: None,
             max_request_mib: None,
             max_requests: 2_000,
@@ -105,7 +111,7 @@ pub struct InstitutionSettings {
     /// True if `stmt_rslt` is `0` instead of `000000`.
     #[serde(default)]
     stmt_rslt_as_digit: bool,
-    /// True if the platform does not check `input` against `cainfo`. Unless it is set, the gateway tries both.
+    /// False if the platform checks `input` against `cainfo`. The default is true.
     input_unsigned: Option<bool>,
 }
 
@@ -157,6 +163,15 @@ impl Settings {
         if self.tls_cert_file.is_some() != self.tls_key_file.is_some() {
             return Err(invalid(tr!("set both tls_cert_file and tls_key_file, or neither")));
         }
+        self.check_encryption()?;
+        if self.hold_cancellations.iter().any(|held| held == "*") {
+            return Err(CliError::usage(tr!("hold_cancellations takes single bills only"))
+                .because(tr!("after a restore, the ledger tells the gateway which cancellations to hold"))
+                .next(tr!("remove \"*\" from hold_cancellations")));
+        }
+        if self.already_cancelled.iter().any(|phrase| phrase.trim().is_empty()) {
+            return Err(invalid(tr!("already_cancelled has an empty text, which every refusal contains")));
+        }
         if self.monitor.listen.is_some() && self.monitor_listen.is_some() {
             return Err(given_twice("monitor.listen", "monitor_listen"));
         }
@@ -186,6 +201,33 @@ impl Settings {
         }
     }
 
+    /// Messages have names and identity numbers, so they leave this machine only by TLS or through a declared proxy.
+    fn check_encryption(&self) -> Result<(), CliError> {
+        if self.plain {
+            return Ok(());
+        }
+        if self.tls_cert_file.is_none() && !self.listen.ip().is_loopback() {
+            return Err(CliError::usage(tr!(
+                "hospitals would send identity numbers to {} without TLS",
+                self.listen
+            ))
+            .next(tr!(
+                "set tls_cert_file and tls_key_file; behind a proxy that does TLS, set plain = true"
+            )));
+        }
+        let upstream = self.upstream.as_ref().and_then(|address| address.parse::<Uri>().ok());
+        match upstream.filter(|upstream| upstream.scheme_str() == Some("http")).as_ref().and_then(Uri::host) {
+            Some(host) if !is_this_machine(host) => Err(CliError::usage(tr!(
+                "the gateway would send identity numbers to {host} without TLS",
+                host
+            ))
+            .next(tr!(
+                "begin upstream with https://; if a proxy or a tunnel encrypts the line, set plain = true"
+            ))),
+            _ => Ok(()),
+        }
+    }
+
     /// The limits with the names under which they are set.
     fn limits(&self) -> [(&'static str, u64); 3] {
         let size_name = if self.max_request_mib.is_some() { "max_request_mib" } else { "max_request_size" };
@@ -204,7 +246,6 @@ impl Settings {
             ("monitor.listen", self.monitor_address() != new.monitor_address()),
             ("person_key_file", self.person_key_file != new.person_key_file),
             ("TLS on or off", self.tls_cert_file.is_some() != new.tls_cert_file.is_some()),
-            ("hold_cancellations", self.hold_cancellations != new.hold_cancellations),
             ("[log]", self.log != new.log),
         ];
         for ((_, old_limit), (name, new_limit)) in self.limits().into_iter().zip(new.limits()) {
@@ -246,7 +287,7 @@ impl InstitutionSettings {
             charset: if self.gbk { Charset::Gbk } else { Charset::Utf8 },
             aid_beside_account: self.aid_beside_account,
             stmt_rslt_as_digit: self.stmt_rslt_as_digit,
-            input_unsigned: self.input_unsigned,
+            is_input_signed: self.input_unsigned == Some(false),
         };
         if self.signature == "none" {
             if !is_local {
@@ -271,6 +312,10 @@ impl InstitutionSettings {
         }
         Ok(members)
     }
+}
+
+fn is_this_machine(host: &str) -> bool {
+    host == "localhost" || host.trim_matches(['[', ']']).parse().is_ok_and(|ip: IpAddr| ip.is_loopback())
 }
 
 /// The error for settings that cannot be used.
@@ -298,10 +343,11 @@ mod tests {
 
     #[test]
     fn the_example_on_the_page_is_right() {
-        let page = include_str!("../../docs/gateway.md");
+        let page = include_str!("../../docs/gateway-operation.md");
         let example = page.split("```toml\n").nth(1).and_then(|rest| rest.split("```").next());
         let settings = Settings::parse(example.expect("an example")).expect("settings");
         assert!(settings.upstream.is_some() && settings.institution.len() == 1);
+        assert_eq!(settings.check(), Ok(()));
     }
 
     #[test]
@@ -323,6 +369,8 @@ mod tests {
             ("upstream = 'http://a b'", "must begin"),
             ("tls_key_file = 'a'", "or neither"),
             ("pass_unlisted = true", "needs upstream"),
+            ("hold_cancellations = ['S1', '*']", "remove \"*\""),
+            ("already_cancelled = [' ']", "empty text"),
             ("max_requests = 0", "max_requests must be"),
             ("max_request_mib = 0", "max_request_mib must be"),
             ("max_request_size = '0B'", "max_request_size must be"),
@@ -331,6 +379,22 @@ mod tests {
         ] {
             let found = Settings::parse(text).expect("settings").check().expect_err(text).to_string();
             assert!(found.contains(error), "{text}: {found}");
+        }
+    }
+
+    #[test]
+    fn only_loopback_and_a_declared_proxy_do_without_tls() {
+        let check = |text: &str| Settings::parse(text).expect("settings").check();
+        for open in ["listen = '0.0.0.0:7704'", "upstream = 'http://10.0.32.9:8080'"] {
+            assert!(check(open).expect_err(open).to_string().contains("plain = true"));
+            assert_eq!(check(&format!("plain = true\n{open}")), Ok(()));
+        }
+        for safe in [
+            "listen = '0.0.0.0:7704'\ntls_cert_file = 'a'\ntls_key_file = 'b'",
+            "upstream = 'http://localhost:8080'",
+            "upstream = 'http://[::1]:8080'",
+        ] {
+            assert_eq!(check(safe), Ok(()), "{safe}");
         }
     }
 

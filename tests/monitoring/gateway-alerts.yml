@@ -8,6 +8,9 @@ tests:
       - { series: 'up{job="gongji-gateway"}', values: '0x30' }
       - { series: 'gongji_gateway_platform_up', values: '0x30' }
       - { series: 'gongji_gateway_ledger_up', values: '0x30' }
+      - { series: 'gongji_gateway_person_key_foreign', values: '1x30' }
+      - { series: 'gongji_gateway_person_key_unchecked', values: '1x30' }
+      - { series: 'gongji_gateway_accounts_kept_twice', values: '1x30' }
       - { series: 'gongji_gateway_platform_errors_total{cause="no_answer"}', values: '0+9x30' }
       - { series: 'gongji_gateway_incidents_total{incident="aid_lost"}', values: '0+9x30' }
       - { series: 'gongji_gateway_incidents_total{incident="aid_astray"}', values: '0x9 1x20' }
@@ -26,6 +29,9 @@ tests:
           - { labels: '{alertname="GongjiGatewayPlatformDown"}', value: 1 }
           - { labels: '{alertname="GongjiGatewayPlatformErrors"}', value: 1 }
           - { labels: '{alertname="GongjiGatewayLedgerDown"}', value: 1 }
+          - { labels: '{alertname="GongjiGatewayKeyForeign"}', value: 1 }
+          - { labels: '{alertname="GongjiGatewayKeyUnchecked"}', value: 1 }
+          - { labels: '{alertname="GongjiGatewayAccountsKeptTwice"}', value: 1 }
           - { labels: '{alertname="GongjiGatewayAidLost"}', value: 1 }
           - { labels: '{alertname="GongjiGatewayBooksDiffer"}', value: 1 }
           - { labels: '{alertname="GongjiGatewayRefuses"}', value: 1 }
@@ -39,6 +45,9 @@ tests:
       - { series: 'up{job="gongji-gateway"}', values: '1x30' }
       - { series: 'gongji_gateway_platform_up', values: '1x30' }
       - { series: 'gongji_gateway_ledger_up', values: '1x30' }
+      - { series: 'gongji_gateway_person_key_foreign', values: '0x30' }
+      - { series: 'gongji_gateway_person_key_unchecked', values: '0x30' }
+      - { series: 'gongji_gateway_accounts_kept_twice', values: '0x30' }
       - { series: 'gongji_gateway_platform_errors_total{cause="no_answer"}', values: '0+1x30' }
       - { series: 'gongji_gateway_incidents_total{incident="aid_lost"}', values: '0+1x30' }
       - { series: 'gongji_gateway_incidents_total{incident="aid_astray"}', values: '1x30' }

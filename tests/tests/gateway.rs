@@ -2,8 +2,8 @@
 
 mod books;
 mod bypass;
-mod cainfo;
 mod cancelled;
+mod claims;
 mod codes;
 mod day;
 mod documents;
@@ -11,6 +11,7 @@ mod donors;
 mod encodings;
 mod files;
 mod hospital;
+mod keys;
 mod killed;
 mod messages;
 mod national;
@@ -19,6 +20,7 @@ mod pass_through;
 mod platform;
 mod programs;
 mod random;
+mod repeated;
 mod restored;
 mod retries;
 mod vendor;
@@ -146,7 +148,7 @@ fn messages_of_five_provinces_are_answered() {
     });
 }
 
-/// The commands of `docs/gateway.md` do what the page says. The Chinese page has the same ones.
+/// The commands of `docs/gateway-sandbox.md` do what the page says. The Chinese page has the same ones.
 #[test]
 #[ignore = "needs curl"]
 fn the_page_can_be_followed() {
@@ -155,9 +157,9 @@ fn the_page_can_be_followed() {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let address = listener.local_addr().expect("an address");
         tokio::spawn(sandbox(&client).serve(listener, std::future::pending()));
-        let script = page_commands("gateway");
+        let script = page_commands("gateway-sandbox");
         let folder = tempfile::tempdir().expect("a folder");
-        assert_eq!(script, page_commands("zh/gateway"));
+        assert_eq!(script, page_commands("zh/gateway-sandbox"));
         let mut command = server::command("timeout");
         command.args(["60", "sh", "-eu", "-c", &script]).current_dir(folder.path());
         command.env("GATEWAY", format!("http://{address}"));

@@ -4,6 +4,7 @@ use super::service::{Ports, reload_at_signals, report_person_key};
 use crate::bench::unless_interrupted;
 use crate::cli_error::{CliError, Exit};
 use crate::log_filter;
+use crate::person_key::read_key;
 use crate::remote::connect::{Nodes, connect};
 use anyhow::Result;
 use client::trust::Purpose;
@@ -20,7 +21,7 @@ pub struct GatewayArgs {
     nodes: Nodes,
     #[command(flatten)]
     source: SettingsSource,
-    /// Only check the settings file, the files that it names, and TLS with the platform
+    /// Only check the settings file, the files that it names, TLS with the platform, and the certificate and the key for the ledger
     #[arg(long, requires = "config")]
     check: bool,
 }
@@ -56,11 +57,32 @@ impl SettingsSource {
     }
 }
 
+/// Returns warnings. A ledger that is down is only one of those: the service runs this check before each reload, and a
+/// running gateway makes the same checks by itself.
+async fn check_ledger(nodes: &Nodes, settings: &Settings) -> Result<Vec<String>, CliError> {
+    settings.person_key_file.as_deref().map(read_key).transpose()?;
+    let checked = async {
+        connect(nodes, Purpose::Read).await?;
+        Gateway::check_ledger(&nodes.client()?, settings).await
+    };
+    match checked.await {
+        Err(error) if error.exit == Exit::Unreachable.code() => Ok(vec![tr!(
+            "the certificate, the key and who keeps the accounts are not checked with the ledger: {}",
+            error.summary()
+        )]),
+        checked => checked,
+    }
+}
+
 pub async fn run(args: GatewayArgs) -> Result<Exit> {
     let settings = args.source.read()?;
     let filter = log_filter::parse(&settings.log.level)?;
     if args.check {
-        for warning in Gateway::check(&settings).await? {
+        let mut warnings = Gateway::check(&settings).await?;
+        if settings.upstream.is_some() {
+            warnings.extend(check_ledger(&args.nodes, &settings).await?);
+        }
+        for warning in warnings {
             eprintln!("{}", tr!("warning: {}", warning));
         }
         return Ok(Exit::Done);

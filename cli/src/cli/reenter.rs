@@ -6,9 +6,9 @@ use crate::person_key::read_key;
 use crate::remote::connect::{Nodes, connect};
 use crate::show::{self, Output};
 use client::trust::Purpose;
-use client::{Reason, Yuan};
-use gateway::reentry::{Difference, Doubt, Interruption, Report, TillRow, reenter};
-use gateway::{IdentityDocument, OddNumbers, PersonKey};
+use client::{Client, Reason, Yuan};
+use gateway::reentry::{Difference, Doubt, Hold, Interruption, Report, TillRow, reenter};
+use gateway::{IdentityDocument, KeyStatus, OddNumbers, PersonKey, check, ids};
 use serde_json::json;
 use spreadsheet::text::parse_day;
 use spreadsheet::{TableInput, TableReader, read_file, yuan};
@@ -34,7 +34,7 @@ const COLUMNS: &[&str] = &[
 
 #[derive(Debug, clap::Args)]
 pub struct ReenterArgs {
-    /// The rows of the tills, as csv or a workbook; docs/backup.md lists the columns
+    /// The rows of the tills, as csv or a workbook; docs/reenter.md lists the columns
     file: PathBuf,
     /// The file with the pseudonymisation key
     #[arg(long, value_name = "FILE")]
@@ -62,60 +62,82 @@ fn lost_after(text: &str) -> Result<SystemTime, String> {
 
 pub async fn run(args: ReenterArgs) -> Result<Exit, CliError> {
     let key = read_key(&args.person_key)?;
-    let mut rows = read_file(&args.file, |file| read_rows(file, &key))?;
-    rows.iter_mut().for_each(|row| row.is_aid_of_ledger |= args.no_family_aid);
+    let rows = read_file(&args.file, |file| read_rows(file, &key, args.no_family_aid))?;
+    let province = rows.first().and_then(|row| ids::province(&row.institution)).unwrap_or("NN").to_owned();
     connect(&args.nodes, Purpose::Read).await?;
-    let report = reenter(&args.nodes.client()?, rows, args.lost_after, args.dry_run).await.map_err(
-        |interruption| match interruption {
-            Interruption::NoAnswer => CliError::new(Exit::Unknown, tr!("the ledger has not answered"))
-                .next(tr!("run the command again: it goes on")),
-            Interruption::Restored => {
-                CliError::new(Exit::Unknown, tr!("the ledger was restored again during this run"))
-                    .next(tr!("run the command again: it goes on"))
-            }
-            Interruption::WrongClock => CliError::new(
-                Exit::Refused,
-                tr!("this machine's clock differs from the ledger's"),
-            )
-            .because(tr!(
-                "after set-time-back, the ledger also refuses all requests until the time requests_from"
-            ))
-            .next(tr!("set the clock, and run the command again: it goes on")),
-            Interruption::Rejected(setl_id, why) => {
-                CliError::new(Exit::Refused, tr!("the nodes do not take the row of {setl_id}", setl_id))
-                    .because(why)
-                    .next(tr!("correct the row, or use the certificate of the province's gateway"))
-            }
-        },
-    )?;
-    print(&report, &args);
+    let client = args.nodes.client()?;
+    check_key(&client, &key).await?;
+    let report = reenter(&client, rows, args.lost_after, args.dry_run).await.map_err(explain)?;
+    match args.output {
+        Output::Json => print_json(&report),
+        _ => print(&report, &province, args.dry_run),
+    }
     Ok(if report.differences.is_empty() { Exit::Done } else { Exit::Differs })
 }
 
+/// With another key, the ledger knows no patient, and each lost bill would be claimed from its patient.
+async fn check_key(client: &Client, key: &PersonKey) -> Result<(), CliError> {
+    match KeyStatus::ask(client, key).await? {
+        KeyStatus::Recorded | KeyStatus::NotRequired => Ok(()),
+        KeyStatus::Foreign => Err(check::foreign_key()),
+        KeyStatus::NoneRecorded => {
+            Err(CliError::new(Exit::Differs, tr!("the ledger has no fingerprint to check this key with"))
+                .next(tr!("the national agency runs: gongji scheme key FILE")))
+        }
+    }
+}
+
+fn explain(interruption: Interruption) -> CliError {
+    match interruption {
+        Interruption::NoAnswer => CliError::new(Exit::Unknown, tr!("the ledger has not answered"))
+            .next(tr!("run the command again: it goes on")),
+        Interruption::Restored => {
+            CliError::new(Exit::Unknown, tr!("the ledger was restored again during this run"))
+                .next(tr!("run the command again: it goes on"))
+        }
+        Interruption::WrongClock => {
+            CliError::new(Exit::Refused, tr!("this machine's clock differs from the ledger's"))
+                .because(tr!(
+                    "after set-time-back, the ledger also refuses all requests until the time requests_from"
+                ))
+                .next(tr!("set the clock, and run the command again: it goes on"))
+        }
+        Interruption::OlderNode => CliError::new(
+            Exit::WrongCluster,
+            tr!("the node is older than this program, or the certificate is not that of a gateway"),
+        )
+        .next(tr!("with nodes of an older version, run the gongji of that version")),
+        Interruption::NotServed(institution) => check::not_served(&institution),
+        Interruption::Rejected(setl_id, why) => {
+            CliError::new(Exit::Refused, tr!("the nodes do not take the row of {setl_id}", setl_id))
+                .because(why)
+                .next(tr!("correct the row, or use the certificate of the province's gateway"))
+        }
+    }
+}
+
 /// Reads the rows with aid, and puts them in the order of time.
-fn read_rows(file: impl TableInput, key: &PersonKey) -> Result<Vec<TillRow>, String> {
+fn read_rows(file: impl TableInput, key: &PersonKey, no_family_aid: bool) -> Result<Vec<TillRow>, String> {
     let mut reader = TableReader::open_export(file, &[COLUMNS, &[COLUMNS, &[family_aid::COLUMN]].concat()])?;
+    if !no_family_aid && !reader.has(family_aid::COLUMN) {
+        return Err(tr!(
+            "the platform may have paid some of this aid itself; add the column family_aid_pay, or --no-family-aid"
+        ));
+    }
     let mut rows = Vec::new();
     let mut cancelled_without_aid = HashSet::new();
-    let mut empty_lines = Vec::new();
     while reader.advance_past_totals("setl_id")? {
+        if reader.cell("acct_mulaid_pay")?.trim().is_empty() {
+            let why = tr!("it is empty; export the row again, with 0 if it has no aid");
+            return Err(tr!("line {line}, column {column:?}: {why}", reader.line(), "acct_mulaid_pay", why));
+        }
         if family_aid::aid_of_ledger(&reader)? != 0 {
             let (day, time) =
                 reader.read("setl_time", &tr!("time such as 2026-10-03 09:15:00"), parse_time)?;
             rows.push(read_row(&reader, key, day, time)?);
         } else {
             cancelled_without_aid.extend(cancelled_bill(&reader));
-            if reader.cell("acct_mulaid_pay")?.trim().is_empty() {
-                empty_lines.push(reader.line());
-            }
         }
-    }
-    if let Some(line) = empty_lines.first() {
-        show::warning(tr!(
-            "acct_mulaid_pay is empty in {count} of the rows, first in line {line}. They count as rows without aid, and are not entered",
-            empty_lines.len(),
-            line
-        ));
     }
     for row in rows.iter_mut().filter(|row| row.cancels.is_none() && !row.is_void) {
         row.is_paid_out = cancelled_without_aid.contains(&row.setl_id);
@@ -196,7 +218,6 @@ fn read_row(
         person,
         day,
         time,
-        is_aid_of_ledger: reader.has(family_aid::COLUMN),
     })
 }
 
@@ -217,11 +238,15 @@ fn describe(doubt: Doubt) -> (&'static str, String) {
         ),
         Doubt::OtherPatient => (
             "other_patient",
-            tr!("the ledger or another row names another patient; check certno, psn_no and the key"),
+            tr!(
+                "the ledger or another row names another patient; check certno and psn_no, and put the rows of a patient with two documents into two files"
+            ),
         ),
         Doubt::SettlementMissing => (
             "settlement_missing",
-            tr!("neither the file nor the ledger has the settlement that is cancelled"),
+            tr!(
+                "neither the file nor the ledger has the settlement of this cancellation; if the cancellation is valid, no file will pay the bill, and the hospital books both rows as cash"
+            ),
         ),
         Doubt::NotLost => (
             "not_lost",
@@ -232,70 +257,109 @@ fn describe(doubt: Doubt) -> (&'static str, String) {
         Doubt::Revised => (
             "revised",
             tr!(
-                "a newer file has called the bill void, or its platform keeps it by revisions and sends it again"
+                "another file has called the bill void or cancelled, so the hospital books its rows as cash; or its platform keeps it by revisions and sends it again"
             ),
         ),
         Doubt::Reversed => {
             ("reversed", tr!("the till has reversed or cancelled it since; ask for a newer file"))
         }
-        Doubt::FamilyAid => (
-            "family_aid",
-            tr!(
-                "the platform may have paid this aid itself; add the column family_aid_pay, or --no-family-aid"
-            ),
-        ),
     }
 }
 
-fn print(report: &Report, args: &ReenterArgs) {
-    if matches!(args.output, Output::Json) {
-        let row =
-            |Difference { institution, setl_id, till, ledger, reason, is_refunded, doubt }: &Difference| {
-                let [till, ledger] = [till, ledger].map(|fen| yuan::text(i128::from(*fen)));
-                let reason = reason.map(|reason| reason.as_str_name());
-                json!({
-                    "institution": institution, "setl_id": setl_id, "till": till, "ledger": ledger,
-                    "reason": reason, "refunded": is_refunded, "doubt": doubt.map(|doubt| describe(doubt).0),
-                })
-            };
-        let differences: Vec<_> = report.differences.iter().map(row).collect();
-        return show::line(json!({"entered": report.entered.to_string(), "differences": differences}));
-    }
+fn print_json(report: &Report) {
+    let row = |difference: &Difference| {
+        let Difference { institution, setl_id, till, ledger, reason, is_refunded, doubt, paid_as, hold } =
+            difference;
+        let [till, ledger] = [till, ledger].map(|fen| yuan::text(i128::from(*fen)));
+        let paid_as =
+            paid_as.as_ref().map(|(code, setl_id)| json!({"institution": code, "setl_id": setl_id}));
+        let hold = hold.map(|hold| match hold {
+            Hold::InLedger => "ledger",
+            Hold::InSettings => "hold_cancellations",
+        });
+        json!({
+            "institution": institution, "setl_id": setl_id, "till": till, "ledger": ledger,
+            "reason": reason.map(|reason| reason.as_str_name()), "refunded": is_refunded,
+            "doubt": doubt.map(|doubt| describe(doubt).0), "paid_as": paid_as, "hold": hold,
+        })
+    };
+    let differences: Vec<_> = report.differences.iter().map(row).collect();
+    show::line(json!({"entered": report.entered.to_string(), "differences": differences}));
+}
 
-    for Difference { institution, setl_id, till, ledger, reason, is_refunded, doubt } in &report.differences {
-        let amount = yuan::text(i128::from(till - ledger).abs());
-        let duty = if let Some(doubt) = doubt {
-            tr!("nothing is entered: {}", describe(*doubt).1)
-        } else if args.dry_run {
-            tr!("it differs by {amount} yuan, and a run without --dry-run would try to enter it", amount)
-        } else if *reason == Some(Reason::PersonUnknown) {
-            tr!("the ledger does not know the patient: check the key, and repeat the lost bindings first")
-        } else if let Some(reason) = reason.filter(|_| till == ledger) {
-            tr!("nothing is entered: {}", i18n::reason(reason))
-        } else if *is_refunded {
-            tr!(
-                "the ledger has refunded {amount} yuan, so the institution cancels this settlement, and settles the bill anew",
-                amount
-            )
-        } else if till > ledger {
-            tr!(
-                "the ledger lacks {amount} yuan, which the area of treatment pays to the institution and claims from the patient",
-                amount
-            )
-        } else {
-            tr!(
-                "the ledger pays {amount} yuan too much, which the area of treatment recovers from the institution",
-                amount
-            )
-        };
+/// Says what people must do about a bill.
+fn duty(difference: &Difference, is_dry_run: bool) -> String {
+    let &Difference { till, ledger, reason, is_refunded, doubt, .. } = difference;
+    let amount = yuan::text(i128::from(till - ledger).abs());
+    if let Some(doubt) = doubt {
+        tr!("nothing is entered: {}", describe(doubt).1)
+    } else if is_dry_run {
+        tr!("it differs by {amount} yuan, and a run without --dry-run would try to enter it", amount)
+    } else if reason == Some(Reason::PersonUnknown) {
+        tr!("the ledger does not know the patient: check certno, and repeat the lost bindings first")
+    } else if reason == Some(Reason::QuotaUncovered) {
+        tr!(
+            "the donor has spent the money of this quota, as after a lost release: her agency reduces the quota to the amount of her lost bills with `gongji send recall-import`, and you run this command again"
+        )
+    } else if let Some(reason) = reason.filter(|_| till == ledger) {
+        tr!(
+            "the bill is cancelled and cannot be entered, so the hospital books both rows as cash: {}",
+            i18n::reason(reason)
+        )
+    } else if is_refunded {
+        tr!(
+            "the ledger has refunded {amount} yuan, so the institution cancels this settlement, and settles the bill anew",
+            amount
+        )
+    } else if till > ledger {
+        tr!(
+            "the ledger lacks {amount} yuan, which the area of treatment pays to the institution and claims from the patient",
+            amount
+        )
+    } else {
+        tr!(
+            "the ledger pays {amount} yuan too much, which the area of treatment recovers from the institution",
+            amount
+        )
+    }
+}
+
+fn print(report: &Report, province: &str, is_dry_run: bool) {
+    for difference in &report.differences {
+        let Difference { institution, setl_id, ledger, reason, paid_as, hold, .. } = difference;
         let reason = reason.map(|reason| format!(" ({})", reason.as_str_name())).unwrap_or_default();
-        show::line(format!("{institution} {setl_id}: {duty}{reason}"));
+        show::line(format!("{institution} {setl_id}: {}{reason}", duty(difference, is_dry_run)));
+        if let Some((code, number)) = paid_as {
+            let amount = yuan::text(i128::from(*ledger));
+            let text = tr!(
+                "the ledger pays {amount} yuan as {code} {number}; do not pay that again",
+                amount,
+                code,
+                number
+            );
+            show::line(format!("  {text}"));
+        }
+        let hold = hold.map(|hold| match hold {
+            Hold::InLedger => {
+                tr!("gateways hold its cancellation until it is entered, or a file gives it vali_flag 0")
+            }
+            Hold::InSettings => {
+                tr!("add it to hold_cancellations of each gateway, until the hospital has booked it as cash")
+            }
+        });
+        hold.iter().for_each(|text| show::line(format!("  {text}")));
     }
     show::line(tr!(
         "rows entered again: {}; bills that differ: {}",
         report.entered,
         report.differences.len()
     ));
+    if !is_dry_run {
+        show::line(tr!(
+            "next, once the files of all hospitals are in, with the province's certificate: gongji send report-caught-up --province {province}",
+            province
+        ));
+    }
 }
 
 #[cfg(test)]
@@ -303,7 +367,7 @@ mod tests {
     use super::*;
 
     fn read(rows: &str) -> Result<Vec<TillRow>, String> {
-        read_rows(format!("{}\n{rows}", COLUMNS.join(",")).as_bytes(), &PersonKey::new("made-up-key"))
+        read_rows(format!("{}\n{rows}", COLUMNS.join(",")).as_bytes(), &PersonKey::new("made-up-key"), true)
     }
 
     #[test]
@@ -326,6 +390,7 @@ mod tests {
             ("S1,,1,M,N,01,4101**1234,5", "certno"),
             ("C1,,1,M,N,,,-5", "init_setl_id"),
             ("S1,,,M,N,,,5", "vali_flag"),
+            ("S1,,1,M,N,01,TEST-ID-1,", "acct_mulaid_pay"),
         ] {
             let error = read(&format!("H1,{row},390,11,410100,2026-10-03\n")).expect_err(row);
             assert!(

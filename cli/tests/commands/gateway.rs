@@ -6,8 +6,8 @@ pub mod process;
 use crate::family::HOSPITAL;
 use crate::single_node::{SingleNode, address};
 use process::{
-    GatewayProcess, IdentifiedBy, Identity, PRIVATE, TIMEOUT, command, configure, platform, post, section,
-    send, signed, signed_at,
+    GatewayProcess, IdentifiedBy, Identity, KEY, PRIVATE, TIMEOUT, command, configure, platform, post,
+    record_key, section, send, signed, signed_at,
 };
 use rustix::process::Signal;
 use std::collections::BTreeSet;
@@ -23,6 +23,7 @@ const TLS: &str =
 async fn ledger() -> (tempfile::TempDir, SingleNode) {
     let folder = tempfile::tempdir().expect("a folder");
     let cluster = SingleNode::formed(&folder.path().join("node")).await;
+    record_key(&cluster, KEY).await;
     (folder, cluster)
 }
 
@@ -52,7 +53,8 @@ async fn both_sides_have_tls_and_get_new_certificates_without_a_restart() {
         .wait_for_page("/metrics", &["platform_up 0", r#"platform_errors_total{cause="not_sent"} 1"#])
         .await;
 
-    let check = || command(folder, &["--check"]).output().expect("the program runs");
+    let ledger = address(&cluster.node);
+    let check = || command(folder, &["--check", "--addr", &ledger]).output().expect("the program runs");
     let (renewed, _status) = platform(Some(Identity::new(folder, "platform").acceptor)).await;
     let (plain, _status) = platform(None).await;
     // This socket has a port, and refuses connections.

@@ -1,6 +1,7 @@
 //! `gongji reenter`, with a case for each fault that it has had. Each case has a patient with a quota of 300.00.
 
 use crate::family::{DAUGHTER, HOSPITAL, ZHENGZHOU, populate, today, yuan};
+use crate::gateway::process::{GatewayProcess, KEY, configure, platform, post, record_key};
 use crate::program::{CommandOutput, start_single_node, text, wait_until, with_addresses};
 use crate::restore::{create, save, start};
 use crate::single_node::{NODE, SingleNode, address, set, settings};
@@ -16,7 +17,6 @@ use std::pin::pin;
 use std::task::Poll;
 use std::time::{Duration, SystemTime};
 
-const KEY: &str = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
 const HEADINGS: &str = "fixmedins_code,setl_id,init_setl_id,vali_flag,medins_setl_id,psn_no,psn_cert_type,certno,\
     acct_mulaid_pay,insutype,clr_type,clr_optins,setl_time,family_aid_pay";
 const CHINESE: &str = "定点医药机构编号,结算ID,原结算ID,有效标志,医药机构结算ID,人员编号,人员证件类型,证件号码,\
@@ -32,6 +32,8 @@ enum Kept {
     Revised,
     /// Nothing, and a file in which it is void has been entered since.
     Void,
+    /// Nothing, and a file with its cancellation alone has been entered since.
+    CancelledAlone,
 }
 
 struct Case {
@@ -99,9 +101,8 @@ const CASES: &[Case] = {
             40,
             1,
         ),
-        entered("a cancellation with the platform's aid in it", Paid, &["X -260 of=A family=unknown"], 0, 1),
+        entered("a cancellation with the platform's aid in it", Paid, &["X -260 of=A family=60"], 0, 1),
         entered("a number like an identity number", Nothing, &["410100202701020001 30"], 30, 1),
-        listed("aid that may be the platform's", Nothing, &["A 100 family=unknown"], "family_aid"),
         listed("a refund in part", Paid, &["A 200", "X -50 of=A"], "rows_differ"),
         listed("a refund in part, without its settlement", Paid, &["X -50 of=A"], "rows_differ"),
         listed("an older and a newer export of one row", Nothing, &["A 50", "A 50 valid=0"], "rows_differ"),
@@ -113,6 +114,7 @@ const CASES: &[Case] = {
         listed("a bill of a platform that calls the ledger", Kept::Revised, &["X -200 of=A"], "revised"),
         entered("a void settlement of the lost time", Kept::Void, &["A 200 valid=0"], 0, 0),
         listed("an older file after a newer one", Kept::Void, &["A 200"], "revised"),
+        listed("a settlement's file after its cancellation's", Kept::CancelledAlone, &["A 200"], "revised"),
         Case {
             listed: Some("other_number"),
             ..entered("two lost rows with one message", Nothing, &["A 50", "B 60 message=A"], 50, 1)
@@ -163,6 +165,7 @@ const CASES: &[Case] = {
 
 /// Gives a case its patient, and what the backup has. Returns the relation.
 async fn prepare(one: &SingleNode, number: usize, kept: Kept) -> String {
+    record_key(one, KEY).await;
     let card =
         IdentityDocument::parse("01", &format!("TEST-ID-{number}"), OddNumbers::Admit).expect("a document");
     let patient = PersonKey::new(KEY).id(&card).to_string();
@@ -174,7 +177,7 @@ async fn prepare(one: &SingleNode, number: usize, kept: Kept) -> String {
     let relation = proposed.relation().expect("a relation").to_owned();
     one.done(his.accept_relation(&relation)).await;
     one.done(hers.set_quota(&relation, yuan("300.00"))).await;
-    if matches!(kept, Kept::Nothing | Kept::Void) {
+    if matches!(kept, Kept::Nothing | Kept::Void | Kept::CancelledAlone) {
         return relation;
     }
 
@@ -272,6 +275,10 @@ async fn what_is_proved_lost_is_entered_once_and_the_rest_is_listed() {
             write_rows(&file, number, &["A 200 valid=0"], &today(&new));
             reenter(&[]).await.done("rows entered again: 0");
         }
+        if case.kept == Kept::CancelledAlone {
+            write_rows(&file, number, &["X -200 of=A"], &today(&new));
+            assert_eq!(reenter(&[]).await.code, 8);
+        }
         write_rows(&file, number, case.rows, &today(&new));
         assert!(!reenter(&["--dry-run"]).await.out.contains("claims from the patient"));
         for entered in [case.entered, 0] {
@@ -281,11 +288,12 @@ async fn what_is_proved_lost_is_entered_once_and_the_rest_is_listed() {
                 differences.map(|bill| bill["doubt"].as_str().or(bill["reason"].as_str())).collect();
             assert_eq!(listed, Vec::from_iter(case.listed.map(Some)), "{report}");
             assert_eq!(report["entered"], entered.to_string());
+            if case.kept == Kept::Paid && matches!(case.listed, Some("other_number" | "other_institution")) {
+                let bill = &report["differences"][0];
+                assert!(bill["ledger"] == "200.00" || case.rows[0].contains("valid=0 at="), "{report}");
+            }
             let quota = new.national().relation(relation).await.expect("the relation").value;
             assert_eq!(quota.used, format!("{}.00", case.charged));
-        }
-        if case.listed == Some("family_aid") {
-            reenter(&["--no-family-aid"]).await.done("rows entered again: 1");
         }
         if case.name == "a reversed cancellation" {
             write_rows(&file, number, &["X -200 of=A"], &today(&new));
@@ -294,8 +302,13 @@ async fn what_is_proved_lost_is_entered_once_and_the_rest_is_listed() {
         }
     }
 
-    write_rows(&file, 0, &["A 200", "B NULL", "C "], &today(&new));
-    assert!(reenter(&[]).await.done("differ: 0").err.contains("empty in 2 of the rows, first in line 3"));
+    for empty in ["B NULL", "B "] {
+        write_rows(&file, 0, &["A 200", empty], &today(&new));
+        reenter(&[]).await.failed(2, "line 3");
+    }
+    write_rows(&file, 0, &["B 100 family=unknown"], &today(&new));
+    reenter(&[]).await.failed(2, "--no-family-aid");
+    reenter(&["--no-family-aid"]).await.done("rows entered again: 1").done("report-caught-up --province 41");
 
     // A refusal of the request's time must not send anybody to the patient.
     let last = CASES.len() - 1;
@@ -387,6 +400,38 @@ async fn a_lost_row_that_the_till_has_reversed_since_is_not_entered() {
     new.node.shutdown().await;
 }
 
+/// Each lost bill would be claimed from its patient.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn nothing_is_entered_with_a_key_that_the_ledger_does_not_have() {
+    let (dir, one) = start_single_node().await;
+    populate(&one, yuan("900.00")).await;
+    let file = dir.path().join("tills.csv");
+    write_rows(&file, 0, &["A 50"], &today(&one));
+    reenter(&one, &file, &[]).await.failed(8, "gongji scheme key");
+    record_key(&one, "the key that is in force").await;
+    reenter(&one, &file, &[]).await.failed(8, "another one than the ledger's");
+    one.node.shutdown().await;
+}
+
+/// The reversal of a request id is not enough: the ledger forgets that after a day, and it has another id without `psn_no`.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_older_file_does_not_pay_what_a_till_has_reversed() {
+    let (dir, old) = start_single_node().await;
+    let (new, _, relation) = restored(dir.path(), old).await;
+    configure(dir.path(), &platform(None).await.0, "");
+    let gateway = GatewayProcess::start(dir.path(), &address(&new.node)).await;
+    let data = serde_json::json!({"omsgid": "MB0", "oinfno": "2207"});
+    let reversal = serde_json::json!({"infno": "2601", "msgid": "1", "fixmedins_code": HOSPITAL, "input": {"data": data}});
+    gateway.assert_response(post("", &reversal.to_string()), &[r#""infcode":0"#]).await;
+
+    let file = dir.path().join("tills.csv");
+    write_rows(&file, 0, &["B 50"], &today(&new));
+    let report = reenter(&new, &file, &["-o", "json"]).await.json(8);
+    assert_eq!(report["differences"][0]["doubt"], "reversed", "{report}");
+    assert_eq!(new.national().relation(&relation).await.expect("the relation").value.used, "200.00");
+    new.node.shutdown().await;
+}
+
 /// The id of a message from the beginning of an hour, and its time.
 fn message_of_the_hour(time: SystemTime, number: usize) -> (String, SystemTime) {
     let in_china = time::OffsetDateTime::from(time + Duration::from_secs(8 * 3_600));
@@ -414,7 +459,6 @@ async fn a_restore_during_a_run_sends_nobody_to_the_patient() {
         psn_no: "N0".into(),
         person: PersonKey::new(KEY).person("01", "TEST-ID-0").to_string(),
         aid: yuan("10.00"),
-        is_aid_of_ledger: true,
         classes: ["390", "11", ZHENGZHOU].map(String::from),
         day: today(&second),
         time: "23:59:59".into(),

@@ -21,7 +21,6 @@ pub struct DonorCheck {
     /// The position of the node among the addresses.
     pub node: usize,
     pub may_have_aid: bool,
-    pub is_enrolled: bool,
     /// True if the node has no leader, and so may not know of a new donor.
     pub is_stale: bool,
 }
@@ -111,7 +110,6 @@ impl DonorChecks {
             // An empty node of 0.5.0 answers, too.
             let header = found.header.filter(|header| header.index > 0)?;
             check.may_have_aid |= found.may_have_aid;
-            check.is_enrolled |= found.is_enrolled;
             check.is_stale |= header.age_ms > proto::MAX_DONOR_CHECK_AGE_MS;
         }
         Some(check)

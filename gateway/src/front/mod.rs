@@ -6,18 +6,24 @@
 //! (2601), which undoes both.
 //!
 //! The platform knows nothing of the aid. So the sums and files with which hospitals compare their books pass
-//! without it, and the answers get it back (`reconciliation`, `files`).
+//! without it, and the answers get it back (`reconciliation`, `files`). A claim passes only without it (`claims`).
 
+mod already_cancelled;
+mod claims;
 mod donors;
 mod double_spending;
 mod files;
+mod key_check;
 mod pay;
 mod read_timeout;
 mod reconciliation;
 mod rows;
 mod sums;
+mod tracked;
 mod unaided;
 mod undo;
+
+pub use double_spending::is_kept_by_ledger;
 
 use crate::answer::Answer;
 use crate::budget::MemoryBudget;
@@ -25,11 +31,12 @@ use crate::content::Content;
 use crate::error::GatewayError;
 use crate::fields::Fields;
 use crate::incidents::{Incident, report};
+use crate::key_status::KeyStatus;
 use crate::ledger::LedgerClient;
 use crate::message::{Charset, MoneyTransaction, Quirks, REVERSAL, Request};
 use crate::patient_locks::PatientLocks;
 use crate::person::Persons;
-use crate::settings::{Member, Signing};
+use crate::settings::{Member, Settings, Signing};
 use crate::signature::FAMILIES;
 use crate::upstream::Upstream;
 use crate::{clock, trace};
@@ -39,9 +46,13 @@ use bytes::Bytes;
 use client::Client;
 use donors::DonorChecks;
 use double_spending::DoubleSpendingCheck;
+use key_check::KeyCheck;
+use parking_lot::RwLock;
 use read_timeout::{LEDGER_TIMEOUT, ReadTimeout};
 use std::time::{Duration, Instant};
+use tokio::sync::Semaphore;
 use unaided::UnaidedCache;
+use undo::CancellationSettings;
 
 /// The interval of retries in the background while the ledger cannot be reached.
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
@@ -52,15 +63,19 @@ const SETTLEMENT_LIST: &str = "4101";
 const SETTLEMENT_QUERY: &str = "5203";
 const FILE_UPLOAD: &str = "9101";
 const FILE_DOWNLOAD: &str = "9102";
-/// The reconciliation of totals, that of rows, and the application for clearing. All three have sums.
-const SUMS_TRANSACTIONS: [&str; 3] = ["3201", "3202", "3203"];
+/// The application for clearing, by which a hospital is paid.
+const CLAIM: &str = "3203";
+/// The reconciliation of totals, and that of rows. Both have sums.
+const SUMS_TRANSACTIONS: [&str; 2] = ["3201", "3202"];
+
+const CLAIM_WAITS: &str = "a claim is refused, because its aid is not known or cannot be subtracted";
 
 /// A platform with the ledger behind it.
 #[derive(Debug)]
 pub struct Front {
     client: Client,
     donors: DonorChecks,
-    hold_cancellations: Vec<String>,
+    cancellation_settings: RwLock<CancellationSettings>,
     upstream: Upstream,
     persons: Persons,
     budget: MemoryBudget,
@@ -68,6 +83,8 @@ pub struct Front {
     unaided: UnaidedCache,
     read_timeout: ReadTimeout,
     double_spending: DoubleSpendingCheck,
+    key_check: KeyCheck,
+    unlisted_claims: Semaphore,
 }
 
 /// A hospital's request, with all that is needed to answer it.
@@ -90,7 +107,7 @@ impl Exchange<'_> {
         change: impl FnOnce(&mut Fields) -> Result<(), GatewayError>,
     ) -> Result<Option<(Parts, Bytes)>, GatewayError> {
         let charset = Charset::of(&self.body.decoded);
-        let text = Charset::read(&self.body.decoded).unwrap_or_default();
+        let text = Charset::read(&self.body.decoded);
         let mut message = Fields::parse(&text).unwrap_or_default();
         let mut input = message.object("input").unwrap_or_default();
         let mut data = input.object(name).unwrap_or_default();
@@ -133,12 +150,12 @@ impl Front {
         upstream: Upstream,
         persons: Persons,
         budget: MemoryBudget,
-        hold_cancellations: &[String],
+        settings: &Settings,
     ) -> Result<Front, client::Error> {
         Ok(Front {
             client: client.within(LEDGER_TIMEOUT),
             donors: DonorChecks::new(&client)?,
-            hold_cancellations: hold_cancellations.to_vec(),
+            cancellation_settings: RwLock::new(settings.into()),
             upstream,
             persons,
             budget,
@@ -146,7 +163,14 @@ impl Front {
             unaided: UnaidedCache::default(),
             read_timeout: ReadTimeout::default(),
             double_spending: DoubleSpendingCheck::default(),
+            key_check: KeyCheck::default(),
+            unlisted_claims: Semaphore::new(claims::MAX_UNLISTED_CLAIMS),
         })
+    }
+
+    /// Takes the settings that may change while the gateway runs.
+    pub fn reload(&self, settings: &Settings) {
+        *self.cancellation_settings.write() = settings.into();
     }
 
     /// The fingerprint of the key for persons.
@@ -154,11 +178,35 @@ impl Front {
         self.persons.key.fingerprint()
     }
 
-    /// Warns while the ledger keeps the accounts of an institution's province, because the platform can spend the same
-    /// money. It watches these institutions and every other one that sends a request, and never returns.
-    pub async fn warn_of_double_spending(&self, institutions: impl Iterator<Item = &String>) {
+    /// The ledger's last answer about that key. None before the first one.
+    pub fn key_status(&self) -> Option<KeyStatus> {
+        self.key_check.status()
+    }
+
+    /// Asks the ledger about that key.
+    pub async fn check_key(&self) {
+        self.key_check.refresh(&self.client, &self.persons.key).await;
+    }
+
+    /// True while the ledger keeps the accounts of an institution's province, because the platform can spend the same money.
+    pub fn may_spend_twice(&self) -> bool {
+        self.double_spending.is_possible()
+    }
+
+    /// Follows the ledger's key, and who keeps the accounts for these institutions and every other one that sends a request.
+    /// Never returns.
+    pub async fn watch_ledger(&self, institutions: impl Iterator<Item = &String>) {
         institutions.for_each(|institution| self.double_spending.add_institution(institution));
-        self.double_spending.warn(&self.client).await;
+        let watch_key = async {
+            loop {
+                tokio::time::sleep(self.key_check.interval()).await;
+                self.check_key().await;
+            }
+        };
+        tokio::select! {
+            () = self.double_spending.watch(&self.client) => {}
+            () = watch_key => {}
+        }
     }
 
     /// Answers a request.
@@ -184,13 +232,31 @@ impl Front {
                     Incident::CancellationWaits,
                     "a cancellation waits for a payment that a restore may have lost",
                 );
+            } else if *error == key_check::cancellation_needs_key() {
+                report(Incident::CancellationWaits, "a cancellation waits for the ledger's key");
             } else if *error == refuse_if_not_sent(GatewayError::NotSent) {
                 report(Incident::Refused, "the platform cannot be reached");
+            } else if request.infno == CLAIM {
+                report(Incident::ClaimWaits, CLAIM_WAITS);
             } else {
                 report(Incident::Refused, "a message is refused");
             }
         }
         answer
+    }
+
+    /// Passes the message of an institution without a section as it is. The ledger does nothing for it.
+    pub async fn pass_unlisted(
+        &self,
+        request: &Request,
+        head: &Parts,
+        body: Content,
+    ) -> Result<Answer, GatewayError> {
+        if request.infno == CLAIM {
+            let checked = self.check_unlisted_claim(request).await;
+            checked.inspect_err(|error| report(Incident::ClaimWaits, request, CLAIM_WAITS, Some(error)))?;
+        }
+        self.upstream.forward(head, body.encoded, Charset::Utf8).await
     }
 
     async fn dispatch(
@@ -233,6 +299,7 @@ impl Front {
         match infno {
             _ if money == Some(MoneyTransaction::Cancel) => self.cancel(&exchange).await,
             REVERSAL => self.reverse(&exchange).await,
+            CLAIM => self.claim(&exchange).await,
             _ if SUMS_TRANSACTIONS.contains(&infno) => self.sums(&exchange).await,
             SETTLEMENT_LIST => self.settlement_list(&exchange).await,
             FILE_UPLOAD => self.upload(&exchange).await,
@@ -298,7 +365,7 @@ fn report_if_unread(request: &Request, answer: &Answer) {
         return;
     }
     let infno = request.infno.as_str();
-    let shows_books = SUMS_TRANSACTIONS.contains(&infno) || infno == SETTLEMENT_QUERY;
+    let shows_books = SUMS_TRANSACTIONS.contains(&infno) || infno == CLAIM || infno == SETTLEMENT_QUERY;
     if moves_money(infno) && answer.may_hide_outcome() {
         report(
             Incident::Unexamined,

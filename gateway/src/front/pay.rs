@@ -1,6 +1,7 @@
 //! The ledger pays what the platform has left to pay in cash, or forecasts it.
 
 use super::donors::DonorCheck;
+use super::key_check::aid_needs_key;
 use super::read_timeout::LEDGER_TIMEOUT;
 use super::unaided::AidStatus;
 use super::{Exchange, Front, retry_in_background, sums};
@@ -33,7 +34,8 @@ impl Front {
             return Ok(());
         };
         let psn_no = info.text("psn_no").or_else(|| exchange.data.text("psn_no"));
-        let patient = self.persons.identify(&info, psn_no);
+        let has_foreign_key = self.key_check.is_foreign();
+        let patient = self.persons.identify(&info, psn_no).filter(|_| !has_foreign_key);
         let bill = if is_forecast { None } else { info.text("setl_id").map(|setl_id| ids::bill(&setl_id)) };
 
         // A cancellation finds the settlement in the cache by its bill, and a reversal by its message.
@@ -83,7 +85,6 @@ impl Front {
                 let message = "no current node can be reached, so a share stays cash although the patient may have a new donor";
                 report_incident(Incident::StaleDonorCheck, message, None);
             }
-            self.persons.record_lookup(!check.is_enrolled);
             cache_keys.iter().for_each(|key| self.unaided.record(*key, AidStatus::NoDonors));
             return Ok(());
         }
@@ -93,7 +94,8 @@ impl Front {
         let id = ledger.request(&request.infno, &request.msgid);
         let paid = match &patient {
             Some(patient) => aid_of_patient(ledger, request, id, patient, &mut share).await,
-            None => aid_of_unknown_patient(ledger, &share, &info).await,
+            None if has_foreign_key => aid_paid_before(ledger, &share, aid_needs_key()).await,
+            None => aid_paid_before(ledger, &share, unknown_patient(&info)).await,
         };
         let status = match paid {
             Ok(Parts { aid: 1.., .. }) => AidStatus::Aided,
@@ -102,7 +104,6 @@ impl Front {
         };
         cache_keys.iter().for_each(|key| self.unaided.record(*key, status));
         self.read_timeout.record(&paid);
-        self.persons.record_lookup(matches!(&paid, Err(error) if error.is(Reason::PersonUnknown)));
 
         match paid.and_then(|parts| check_within_cash(parts, cash)) {
             Ok(parts) => {
@@ -117,6 +118,9 @@ impl Front {
             Err(error) => {
                 let message = match (&error, patient) {
                     (GatewayError::NotSent, _) => "the ledger cannot be reached, so a share stays cash",
+                    _ if has_foreign_key => {
+                        "the ledger has another key than the gateway, so a share stays cash"
+                    }
                     (_, None) => "no answer has named the patient's certificate, so a share stays cash",
                     _ if error == spoilt_number() => {
                         "the patient's identity number is not valid, so a share stays cash"
@@ -242,16 +246,20 @@ async fn pay_share(
     }
 }
 
-/// The aid for a patient whom this gateway does not know. Another gateway may have paid it.
-async fn aid_of_unknown_patient(
-    ledger: &LedgerClient,
-    share: &Share,
-    info: &Fields,
-) -> Result<Parts, GatewayError> {
-    let unknown = GatewayError::refused(match info.text("certno") {
+/// The refusal for a patient whose document no answer has named.
+fn unknown_patient(info: &Fields) -> GatewayError {
+    GatewayError::refused(match info.text("certno") {
         Some(_) => "医保平台返回的证件信息不完整，请先查询人员信息（1101）",
         None => "请先查询人员信息（1101）",
-    });
+    })
+}
+
+/// The aid for a patient whose id this gateway does not know. Another gateway may have paid it. If not, `unknown` is the error.
+async fn aid_paid_before(
+    ledger: &LedgerClient,
+    share: &Share,
+    unknown: GatewayError,
+) -> Result<Parts, GatewayError> {
     let Some(bill) = &share.bill else { return Err(unknown) };
     let paid = ledger.find(bill).await.map_err(|_| GatewayError::NotSent)?;
     let paid = paid.iter().find(|payment| payment.bill == *bill && is_outstanding(payment));

@@ -2,7 +2,8 @@
 //! The aid is therefore subtracted from the amounts that the hospital sends, and added to those that it receives.
 
 use super::pay::{AnswerSubject, show_aid};
-use super::{Exchange, Front, sums};
+use super::sums::{AidSum, sum_aid};
+use super::{Exchange, Front};
 use crate::answer::Answer;
 use crate::book;
 use crate::error::GatewayError;
@@ -12,47 +13,30 @@ use crate::incidents::{Incident, report};
 use crate::ledger::{LedgerClient, Parts, has_confirmed_cancellation, is_outstanding};
 use client::v1::Payment;
 
+/// The hint for a corrected message with a `cainfo` that the platform refuses. No code tells a wrong signature from other refusals.
+const SIGNATURE_HINT: &str =
+    "网关已从报文中扣除共济支付。如因 cainfo 验签失败被拒绝，请经办机构在网关设置 input_unsigned = false";
+
+/// The result of subtracting the aid from a request.
+pub(super) enum Correction {
+    /// The platform has answered the request without the aid.
+    Sent(Box<Answer>),
+    /// Nothing was sent, for this reason.
+    Impossible(&'static str),
+}
+
 impl Front {
-    /// Passes the sums of a period (3201, 3202, 3203) without the aid.
+    /// Passes the sums of a period (3201, 3202) without the aid.
     pub(super) async fn sums(&self, exchange: &Exchange<'_>) -> Result<Answer, GatewayError> {
-        let days = match exchange.request.infno.as_str() {
-            "3203" => ["begndate", "enddate"],
-            _ => ["stmt_begndate", "stmt_enddate"],
+        let sum = match book::period(&exchange.data, ["stmt_begndate", "stmt_enddate"]) {
+            Ok(days) => sum_aid(&exchange.ledger, &exchange.data, days).await,
+            Err(error) => Err(error),
         };
-        let sum = sums::sum_aid(&exchange.ledger, &exchange.data, days).await;
-        let sums::AidSum { aid, assumed, unanswered, restored_on } = sum.clone().unwrap_or_default();
-        let without_aid = |data: &mut Fields| {
-            data.add_fen("acct_pay", -exchange.quirks().account(0, aid))?;
-            data.add_fen("acct_mulaid_pay", -aid)?;
-            data.add_fen("cash_payamt", aid)
-        };
+        let known = sum.clone().unwrap_or_default();
+        let without_aid = |data: &mut Fields| subtract_from_sums(exchange, data, known.aid);
         let mut answer =
             self.forward_without_aid(exchange, sum.map(|sum| sum.aid), "data", without_aid).await?;
-        if assumed > 0 {
-            let text =
-                format!("{assumed} 笔共济支付没有平台的险种、清算类别、经办机构或日期，按共济账本的记录计算");
-            warn_uncertain(
-                exchange,
-                &mut answer,
-                "some aid is summed by the ledger's classes and days",
-                &text,
-            );
-        }
-        if unanswered > 0 {
-            let text = format!("{unanswered} 笔共济支付的撤销结果未知，未计入：请冲正（2601）该撤销");
-            warn_uncertain(
-                exchange,
-                &mut answer,
-                "the sums leave out cancellations without an answer",
-                &text,
-            );
-        }
-        if let Some(day) = restored_on {
-            let text = format!(
-                "共济账本于 {day} 从备份恢复，本期间的共济支付可能不全。如合计不一致，请核对明细（3202）"
-            );
-            warn_uncertain(exchange, &mut answer, "a restore may have lost aid of the sums' days", &text);
-        }
+        warn_of_gaps(exchange, &mut answer, &known);
         Ok(answer)
     }
 
@@ -74,8 +58,39 @@ impl Front {
         self.forward_without_aid(exchange, aid, "setlinfo", without_aid).await
     }
 
-    /// Forwards a request after `change` has subtracted the aid from the object `name` of its input. If that is impossible,
-    /// it forwards the request as it is, and `warn_msg` has the reason.
+    /// Sends a request after `change` has subtracted the aid from the object `name` of its input.
+    pub(super) async fn send_without_aid(
+        &self,
+        exchange: &Exchange<'_>,
+        aid: i64,
+        name: &str,
+        change: impl FnOnce(&mut Fields) -> Result<(), GatewayError>,
+    ) -> Result<Correction, GatewayError> {
+        let has_cainfo = exchange.request.has_cainfo;
+        if aid == 0 {
+            return Ok(Correction::Sent(Box::new(self.forward(exchange).await?)));
+        }
+        if has_cainfo && exchange.quirks().is_input_signed {
+            return Ok(Correction::Impossible("报文已用 cainfo 签名（网关设置 input_unsigned = false）"));
+        }
+        let (head, body) = match exchange.rewritten(name, change) {
+            Ok(Some(request)) => request,
+            Ok(None) => return Ok(Correction::Impossible("报文已签名，本网关没有该机构的签名密钥")),
+            Err(_) => return Ok(Correction::Impossible("金额无法读取")),
+        };
+        let sent = self.upstream.forward(&head, body, exchange.charset()).await;
+        let sent = sent.and_then(|answer| self.upstream.refuse_bypass(&answer).map(|()| answer));
+        let mut answer = sent.map_err(super::refuse_if_not_sent)?;
+        if has_cainfo && (answer.is_refused() || answer.status.is_client_error()) {
+            let institution = &exchange.request.institution;
+            tracing::warn!(%institution, "the platform refuses a corrected message; if it checks cainfo, set input_unsigned = false");
+            answer.append_message("err_msg", SIGNATURE_HINT);
+        }
+        Ok(Correction::Sent(Box::new(answer)))
+    }
+
+    /// Like [`Front::send_without_aid`], for a request that only compares books. If the aid cannot be subtracted, it forwards
+    /// the request as it is, and `warn_msg` has the reason.
     pub(super) async fn forward_without_aid(
         &self,
         exchange: &Exchange<'_>,
@@ -83,31 +98,10 @@ impl Front {
         name: &str,
         change: impl FnOnce(&mut Fields) -> Result<(), GatewayError>,
     ) -> Result<Answer, GatewayError> {
-        let input_unsigned =
-            if exchange.request.has_cainfo { exchange.quirks().input_unsigned } else { Some(true) };
         let reason = match aid {
-            Ok(0) => return self.forward(exchange).await,
-            Ok(_) if input_unsigned == Some(false) => {
-                "报文已用 cainfo 签名（网关设置 input_unsigned = false）".to_owned()
-            }
-            Ok(_) => match exchange.rewritten(name, change) {
-                Ok(Some((head, body))) => {
-                    let sent = self.upstream.forward(&head, body, exchange.charset()).await;
-                    let sent = sent.and_then(|answer| self.upstream.refuse_bypass(&answer).map(|()| answer));
-                    let answer = sent.map_err(super::refuse_if_not_sent)?;
-                    // No code tells a wrong signature from other refusals.
-                    let is_refused = answer.is_refused() || matches!(answer.status.as_u16(), 400 | 401 | 403);
-                    if input_unsigned.is_some() || !is_refused {
-                        return Ok(answer);
-                    }
-                    let refusal = answer.message.and_then(|message| message.text("err_msg"));
-                    let refusal = refusal.unwrap_or_else(|| answer.status.to_string());
-                    format!(
-                        "医保平台拒绝了扣除后的报文（{refusal}），已按原文发送。如平台不校验 cainfo，请在网关设置 input_unsigned = true"
-                    )
-                }
-                Ok(None) => "报文已签名，本网关没有该机构的签名密钥".to_owned(),
-                Err(_) => "金额无法读取".to_owned(),
+            Ok(aid) => match self.send_without_aid(exchange, aid, name, change).await? {
+                Correction::Sent(answer) => return Ok(*answer),
+                Correction::Impossible(why) => why.to_owned(),
             },
             Err(GatewayError::Refused { text, .. }) => text,
             Err(GatewayError::NotSent | GatewayError::Unknown) => "共济账本暂时无法连接".to_owned(),
@@ -156,6 +150,38 @@ impl Front {
                 "共济账本暂时无法连接，未显示共济支付",
             ),
         }
+    }
+}
+
+/// Moves the aid in the sums of a period to cash, as the platform has it.
+pub(super) fn subtract_from_sums(
+    exchange: &Exchange<'_>,
+    data: &mut Fields,
+    aid: i64,
+) -> Result<(), GatewayError> {
+    data.add_fen("acct_pay", -exchange.quirks().account(0, aid))?;
+    data.add_fen("acct_mulaid_pay", -aid)?;
+    data.add_fen("cash_payamt", aid)
+}
+
+/// Names the reasons why sums may differ from the platform's.
+pub(super) fn warn_of_gaps(exchange: &Exchange<'_>, answer: &mut Answer, sum: &AidSum) {
+    let AidSum { assumed, unanswered, lost, .. } = sum;
+    if *assumed > 0 {
+        let text =
+            format!("{assumed} 笔共济支付没有平台的险种、清算类别、经办机构或日期，按共济账本的记录计算");
+        warn_uncertain(exchange, answer, "some aid is summed by the ledger's classes and days", &text);
+    }
+    if *unanswered > 0 {
+        let text = format!("{unanswered} 笔共济支付的撤销结果未知，未计入：请冲正（2601）该撤销");
+        warn_uncertain(exchange, answer, "the sums leave out cancellations without an answer", &text);
+    }
+    if let Some(lost) = lost {
+        let day = lost.last();
+        let text = format!(
+            "共济账本于 {day} 从备份恢复，本期间的共济支付可能不全。如合计不一致，请核对明细（3202）"
+        );
+        warn_uncertain(exchange, answer, "a restore may have lost aid of the sums' days", &text);
     }
 }
 

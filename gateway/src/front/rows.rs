@@ -131,7 +131,7 @@ impl Columns {
                 continue;
             }
             reservation.grow_to(FILE_BYTES + (candidates.len() + 1) * CANDIDATE_BYTES)?;
-            let text = |column: usize| Charset::read(row.0[column]).unwrap_or_default();
+            let text = |column: usize| Charset::read(row.0[column]);
             let fee = row.amount(self.total).map(i64::abs);
             candidates.push(Candidate {
                 line: line.number,

@@ -16,8 +16,8 @@ const CLASSES: [(&str, &str); 3] =
     [("insutype", "insutype"), ("clr_type", "clr_type"), ("clr_optins", "setl_optins")];
 /// The longest class. All three together fit into a name of the ledger.
 const MAX_CLASS_CHARS: usize = 20;
-/// The days after a period in which a restored ledger may have its rows, because they were entered again.
-const REENTRY_DAYS: u32 = 30;
+/// The limit of the days after a period that are searched for rows that were entered again.
+const MAX_REENTRY_DAYS: u32 = 366;
 
 /// The classes of a settlement as the ledger keeps them: "310/11/410100". One that the answer lacks is empty.
 pub(super) fn booked_as(info: &Fields) -> String {
@@ -39,10 +39,12 @@ pub(super) struct AidSum {
     pub aid: i64,
     /// The rows that were counted or left out by the ledger's class or day, because the platform's is not known.
     pub assumed: u32,
+    /// Those among them that lack a class.
+    pub unclassed: u32,
     /// The payments with a cancellation whose outcome is unknown. It is not counted.
     pub unanswered: u32,
-    /// The day of a restore that may have lost aid of the period.
-    pub restored_on: Option<String>,
+    /// The days of a restore that may have lost aid of the period.
+    pub lost: Option<LostDays>,
 }
 
 /// The days of some sums.
@@ -52,32 +54,44 @@ struct Period {
     around: RangeInclusive<String>,
 }
 
-/// Sums the aid for the days between two fields of `data`, and for the classes that `data` names.
+/// Sums the aid for some days, and for the classes that `data` names.
 pub(super) async fn sum_aid(
     ledger: &LedgerClient,
     data: &Fields,
-    names: [&str; 2],
+    days: Vec<String>,
 ) -> Result<AidSum, GatewayError> {
-    let days = book::period(data, names)?;
     let lost = ledger.lost_days().await?;
     let before = days.first().and_then(|first| clock::day_before(first)).ok_or(GatewayError::Unknown)?;
     // Only the last restore is known, and only by the clock of its machine. So this does not depend on its days.
-    let later_days = if lost.is_some() { REENTRY_DAYS } else { 1 };
-    let later =
-        days.last().and_then(|last| clock::days_after(last, later_days)).ok_or(GatewayError::Unknown)?;
+    let last = days.last().ok_or(GatewayError::Unknown)?;
+    let later = if lost.is_some() { days_of_reentry(last)? } else { next_days(last, 1)? };
     let around = before.clone()..=later[0].clone();
     let rows = book::rows_by_payment(ledger, [vec![before], days.clone(), later].concat()).await?;
     if rows.is_empty() {
         ledger.check_access().await?;
     }
-    let lost = lost.filter(|lost| days.iter().any(|day| lost.contains(day)));
-    let mut sum = AidSum { restored_on: lost.as_ref().map(LostDays::last), ..AidSum::default() };
+    let mut sum = AidSum { lost: lost.filter(|lost| lost.overlaps(&days)), ..AidSum::default() };
     let period = Period { days, around };
     let mut payments = pin!(book::payments(ledger, rows.keys().cloned().collect()));
     while let Some(payment) = payments.try_next().await? {
         sum.add(&payment, &rows[&payment.payment], data, &period);
     }
     Ok(sum)
+}
+
+fn next_days(day: &str, count: u32) -> Result<Vec<String>, GatewayError> {
+    clock::days_after(day, count).ok_or(GatewayError::Unknown)
+}
+
+/// The days after a period on which a restored ledger may have got its rows again: all until tomorrow, and at least one.
+fn days_of_reentry(last: &str) -> Result<Vec<String>, GatewayError> {
+    let today = clock::date(clock::now());
+    let mut days = next_days(last, MAX_REENTRY_DAYS)?;
+    let tomorrow = days.iter().position(|day| *day > today);
+    days.truncate(
+        1 + tomorrow.ok_or_else(|| GatewayError::refused("该期间已过去一年以上，请在医保平台上办理"))?,
+    );
+    Ok(days)
 }
 
 /// A payment of aid, or its return.
@@ -133,8 +147,8 @@ impl AidSum {
         let paid_on = rows.iter().find(|row| !row.is_refund).and_then(ledger_day);
         let mut entries = vec![Entry { platform_day: payment.booked_on.clone(), ledger_day: paid_on, aid }];
         let mut refunds = rows.iter().filter(|row| row.is_refund && fen(&payment.refunded) > 0);
-        if let Some(cancellation) = payment.cancellations.iter().rfind(|cancellation| cancellation.confirmed)
-        {
+        let confirmed = payment.cancellations.iter().filter(|cancellation| cancellation.confirmed);
+        if let Some(cancellation) = confirmed.max_by_key(|cancellation| cancellation.booked_on.is_some()) {
             let refunded_on = refunds.next_back().and_then(ledger_day);
             entries.push(Entry {
                 platform_day: cancellation.booked_on.clone(),
@@ -162,6 +176,7 @@ impl AidSum {
                 self.aid += entry.aid;
             }
             self.assumed += u32::from(classes.is_assumed || entry.platform_day.is_none());
+            self.unclassed += u32::from(classes.is_assumed);
         }
     }
 }

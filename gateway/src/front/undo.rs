@@ -4,159 +4,44 @@
 //! message may therefore pass several gateways at once. Below rule level 5, the ledger cannot track cancellations. There,
 //! the gateway refunds the aid first, and reverses the refund if the platform refuses.
 
+use super::already_cancelled::{Verdict, verdict};
+use super::key_check::cancellation_needs_key;
 use super::pay::{AnswerSubject, settlement_key, show_aid};
 use super::read_timeout::{FAIL_FAST_TIMEOUT, LEDGER_TIMEOUT};
+use super::tracked::{TrackedCancellation, after_platform};
 use super::unaided::AidStatus;
-use super::{Exchange, Front, refuse_if_not_sent, retry_in_background, sums};
+use super::{Exchange, Front, refuse_if_not_sent, retry_in_background};
 use crate::answer::Answer;
 use crate::error::GatewayError;
 use crate::fields::{Fields, yuan};
 use crate::ids;
 use crate::incidents::{Incident, report};
-use crate::ledger::{LedgerClient, Parts, has_confirmed_cancellation, is_outstanding};
+use crate::ledger::{BillRecord, LedgerClient, Parts, has_confirmed_cancellation, is_outstanding};
 use crate::message::{MoneyTransaction, Request, base_infno};
-use client::v1::{Cancellation, CancellationStep as Step, Payment, TrackCancellation};
+use crate::settings::Settings;
+use client::v1::{CancellationStep as Step, Payment};
 use client::{Outcome, Reason, RequestId};
-use std::time::SystemTime;
+use std::collections::HashSet;
 
-/// A cancellation of a payment in the ledger.
-#[derive(Clone)]
-struct TrackedCancellation {
-    ledger: LedgerClient,
-    step: TrackCancellation,
-    /// The time in the id of its message, if that is being sent.
-    sent_at: Option<SystemTime>,
+/// The settings about cancellations.
+#[derive(Debug)]
+pub(super) struct CancellationSettings {
+    held_bills: HashSet<String>,
+    already_cancelled: Vec<String>,
 }
 
-impl TrackedCancellation {
-    fn new(ledger: &LedgerClient, payment: &Payment, msgid: &str) -> TrackedCancellation {
-        let named = TrackedCancellation::named(ledger, payment, ledger.cancellation_name(msgid));
-        TrackedCancellation { sent_at: ids::timestamp(msgid), ..named }
-    }
-
-    /// Finds the cancellation of an earlier message, with its present state. The message may have been sent under a former
-    /// code, or without `psn_no`.
-    async fn find(
-        ledger: &LedgerClient,
-        msgid: &str,
-    ) -> Result<Option<(TrackedCancellation, Cancellation)>, GatewayError> {
-        for code in ledger.codes().await? {
-            let sender = ledger.under_code(&code);
-            for sender in [sender.clone(), sender.for_patient(None)] {
-                let name = sender.cancellation_name(msgid);
-                for payment in ledger.find(&name).await? {
-                    let tracked = TrackedCancellation::named(ledger, &payment, name.clone());
-                    if let Some(state) = tracked.find_in(&payment) {
-                        return Ok(Some((tracked, state)));
-                    }
-                }
-            }
+impl From<&Settings> for CancellationSettings {
+    fn from(settings: &Settings) -> CancellationSettings {
+        CancellationSettings {
+            held_bills: settings.hold_cancellations.iter().map(|setl_id| ids::bill(setl_id)).collect(),
+            already_cancelled: settings.already_cancelled.clone(),
         }
-        Ok(None)
-    }
-
-    fn named(ledger: &LedgerClient, payment: &Payment, reference: String) -> TrackedCancellation {
-        let payment = payment.payment.clone();
-        TrackedCancellation {
-            ledger: ledger.clone(),
-            step: TrackCancellation { payment, reference, ..Default::default() },
-            sent_at: None,
-        }
-    }
-
-    /// Adds the platform's id and day of the cancellation.
-    fn answered(mut self, info: &Fields) -> TrackedCancellation {
-        self.step.number = info.text("setl_id").map(|id| ids::bill(&id)).unwrap_or_default();
-        self.step.booked_on = sums::booked_on(info);
-        self
-    }
-
-    /// Records a step with a request id. Returns false if the rules in force are older than level 5.
-    async fn record_as(&self, request: RequestId, step: Step) -> Result<bool, GatewayError> {
-        let step = TrackCancellation { step: step.into(), ..self.step.clone() };
-        Ok(self.ledger.track(request, step).await?.is_some())
-    }
-
-    async fn record(&self, step: Step) -> Result<bool, GatewayError> {
-        match (self.record_as(RequestId::fresh(), step).await, self.sent_at) {
-            // The gateway's clock is ahead. The first step had the message's time, and must not stay the only one.
-            (Err(error), Some(at)) if error.is(Reason::RequestTooEarly) => {
-                self.record_as(RequestId::at(at), step).await
-            }
-            (result, _) => result,
-        }
-    }
-
-    /// Records that a copy is sent. The first one has the message's own request id, so that a reversal that overtakes it blocks it.
-    async fn send(&self, id: RequestId, payment: &Payment) -> Result<bool, GatewayError> {
-        if self.find_in(payment).is_none() {
-            // The ledger ignores the number in this step. A random one makes each copy a different request, so that a
-            // second copy with the same id is refused, and not taken for a retry of the first.
-            let mut first = self.clone();
-            first.step.number = RequestId::fresh().to_string();
-            match first.record_as(id, Step::Sent).await {
-                Err(error) if error.is(Reason::RequestReused) => {}
-                result => return result,
-            }
-        }
-        self.record(Step::Sent).await
-    }
-
-    /// The cancellation as a payment shows it.
-    fn find_in(&self, payment: &Payment) -> Option<Cancellation> {
-        payment
-            .cancellations
-            .iter()
-            .find(|cancellation| cancellation.reference == self.step.reference)
-            .cloned()
-    }
-
-    /// Records that the platform has not reversed the cancellation. `before` is its state before the withdrawal.
-    async fn restore(mut self, request: &Request, before: &Cancellation) -> Result<(), GatewayError> {
-        let payment = self.ledger.payment(&self.step.payment).await.map_err(|_| GatewayError::Unknown)?;
-        let now = payment.and_then(|payment| self.find_in(&payment)).unwrap_or_default();
-        if now.confirmed {
-            return Ok(());
-        }
-        // Another gateway may have confirmed it just before the withdrawal.
-        if before.confirmed || now.number != before.number {
-            self.step.number = now.number;
-            self.step.booked_on = now.booked_on;
-            return after_platform(request, self.record(Step::Confirmed).await);
-        }
-        if !now.reversed && !now.number.is_empty() {
-            report(
-                Incident::AidAstray,
-                request,
-                "an earlier reversal had no answer, and counts as done",
-                None,
-            );
-        } else if before.unanswered > 0 {
-            let message = "a cancellation had no answer and is not reversed, so it counts as not done";
-            report(Incident::AidAstray, request, message, None);
-        }
-        Ok(())
-    }
-
-    /// Follows a cancellation that the platform has done without the ledger. It takes one step, so that no copy is left without
-    /// an answer if the gateway stops.
-    async fn catch_up(&self) -> Result<(), GatewayError> {
-        let is_tracked = self.record(Step::Confirmed).await?;
-        if !is_tracked {
-            self.ledger.refund(RequestId::fresh(), &self.step.payment).await?;
-        }
-        Ok(())
-    }
-
-    /// The payment, if its aid has gone back.
-    async fn returned(&self) -> Result<Option<Payment>, GatewayError> {
-        Ok(self.ledger.payment(&self.step.payment).await?.filter(|payment| !is_outstanding(payment)))
     }
 }
 
 /// The payment of a settlement, unless it was reversed.
-async fn paid(ledger: &LedgerClient, bill: &str) -> Result<Option<Payment>, GatewayError> {
-    Ok(ledger.find(bill).await?.into_iter().find(|payment| payment.bill == bill && !payment.reversed))
+fn paid(payments: Vec<Payment>, bill: &str) -> Option<Payment> {
+    payments.into_iter().find(|payment| payment.bill == bill && !payment.reversed)
 }
 
 /// True if a message has paid, and the platform has cancelled its settlement. False if the ledger does not answer.
@@ -174,18 +59,6 @@ fn warn_of_foreign_code(exchange: &Exchange<'_>, answer: &mut Answer, code: &str
         "原交易属于机构编码 {code}，共济账本未登记本机构承继该编码，其共济支付（如有）未随之变动。请勿按现金处理，并联系经办机构"
     );
     answer.append_message("warn_msg", &text);
-}
-
-/// Turns a refusal of the ledger into an incident, because the platform has decided already.
-fn after_platform(request: &Request, result: Result<bool, GatewayError>) -> Result<(), GatewayError> {
-    match result {
-        Err(error) if error.is_unreachable() => return Err(GatewayError::Unknown),
-        Err(error) => {
-            report(Incident::AidAstray, request, "the ledger does not follow the platform", Some(&error))
-        }
-        Ok(_) => {}
-    }
-    Ok(())
 }
 
 /// True if the platform has certainly not done a message.
@@ -220,13 +93,25 @@ pub(super) fn payment_lost() -> GatewayError {
 
 impl Front {
     /// True if a settlement may have had aid, although the ledger has no payment for it.
-    fn may_be_lost(&self, bill: &str, status: Option<AidStatus>) -> bool {
-        let had_no_aid = matches!(status, Some(AidStatus::Unaided | AidStatus::NoDonors));
-        status == Some(AidStatus::Aided)
-            || self
-                .hold_cancellations
-                .iter()
-                .any(|held| held == "*" && !had_no_aid || ids::bill(held) == bill)
+    fn may_be_lost(&self, bill: &str, record: &BillRecord, status: Option<AidStatus>) -> bool {
+        let may_have_had_aid = match status {
+            Some(AidStatus::Unaided | AidStatus::NoDonors) => false,
+            Some(AidStatus::Aided) => !record.is_revised,
+            Some(AidStatus::PossiblyAided) | None => record.may_be_lost,
+        };
+        record.payments.is_empty()
+            && (may_have_had_aid || self.cancellation_settings.read().held_bills.contains(bill))
+    }
+
+    /// True if the platform has refused a cancellation because it has cancelled the settlement before.
+    fn is_cancelled_already(&self, request: &Request, result: &Result<Answer, GatewayError>) -> bool {
+        let Some(text) = result.as_ref().ok().and_then(Answer::refusal) else { return false };
+        let verdict = verdict(&text, &self.cancellation_settings.read().already_cancelled);
+        if verdict == Verdict::Unclear {
+            let message = "the platform refuses a cancellation, and may have cancelled the settlement before";
+            report(Incident::AidAstray, request, message, None);
+        }
+        verdict == Verdict::Cancelled
     }
 
     /// Refunds the aid, and cancels the settlement. If the platform refuses, the refund is undone.
@@ -238,20 +123,17 @@ impl Front {
         };
         let message = ledger.hash(&request.infno, &request.msgid);
         let status = self.unaided.get(settlement_key(ledger, &bill));
-        let found = if status == Some(AidStatus::NoDonors) {
-            paid(&ledger.clone().with_read_timeout(FAIL_FAST_TIMEOUT), &bill).await
+        let record = if status == Some(AidStatus::NoDonors) {
+            ledger.clone().with_read_timeout(FAIL_FAST_TIMEOUT).bill(&bill).await
         } else {
-            let found = paid(ledger, &bill).await;
-            self.read_timeout.record(&found);
-            found
+            let record = ledger.bill(&bill).await;
+            self.read_timeout.record(&record);
+            record
         };
-        if matches!(found, Ok(None))
-            && self.may_be_lost(&bill, status)
-            && ledger.find(&bill).await.map_err(|_| ledger_unreachable())?.is_empty()
-        {
+        if record.as_ref().is_ok_and(|record| self.may_be_lost(&bill, record, status)) {
             return Err(payment_lost());
         }
-        let found = match found {
+        let found = match record.map(|record| paid(record.payments, &bill)) {
             Ok(None) if !self.unaided.is_unaided(settlement_key(ledger, &bill)) => {
                 ledger.check_access().await.map(|()| None)
             }
@@ -263,6 +145,7 @@ impl Front {
         };
         self.unaided.record(message, if is_unaided { AidStatus::Unaided } else { AidStatus::PossiblyAided });
         let payment = match found {
+            Ok(Some(_)) if self.key_check.is_foreign() => return Err(cancellation_needs_key()),
             Ok(Some(payment)) => payment,
             Ok(None) => return self.cancel_without_payment(exchange, &bill).await,
             Err(_) if is_unaided => return self.cancel_without_ledger(exchange, bill).await,
@@ -278,11 +161,15 @@ impl Front {
 
         let result = self.send(exchange).await;
         if is_certainly_not_done(&result) {
+            let is_cancelled = self.is_cancelled_already(request, &result);
+            if is_cancelled {
+                after_platform(request, tracked.infer_cancellation(&payment).await)?;
+            }
             after_platform(request, tracked.record(Step::Failed).await)?;
-            return refused_cancellation(
-                result,
-                tracked.returned().await.map_err(|_| GatewayError::Unknown)?.as_ref(),
-            );
+            return match tracked.returned().await.map_err(|_| GatewayError::Unknown)? {
+                Some(payment) if is_cancelled => Ok(repeated_cancellation(result?, &payment)),
+                returned => refused_cancellation(result, returned.as_ref()),
+            };
         }
         let mut answer = withhold_unread(result?)?;
         if answer.is_done() {
@@ -331,6 +218,9 @@ impl Front {
         }
 
         let result = self.send(exchange).await;
+        if self.is_cancelled_already(exchange.request, &result) {
+            return Ok(repeated_cancellation(result?, payment));
+        }
         if is_certainly_not_done(&result) {
             // An earlier message may have refunded it. The platform may not have received that one.
             let is_returned = !needs_refund
@@ -388,6 +278,14 @@ impl Front {
         };
 
         let mut answer = self.reverse_message(exchange, money, infno, original.clone()).await?;
+        if answer.is_done()
+            && !self.unaided.is_unaided(exchange.ledger.hash(infno, &original))
+            && let Err(error) = exchange.ledger.keep_reversal(&original).await
+        {
+            let message =
+                "the ledger has not kept a reversal; after a restore, use only newer files of this till";
+            report(Incident::Unexamined, exchange.request, message, Some(&error));
+        }
         if let Some(code) = ids::institution(&original)
             && answer.is_done()
             && Some(code) != ids::institution(&exchange.request.msgid)
@@ -535,6 +433,7 @@ impl Front {
         let mut answer = result?;
         if answer.is_done() {
             after_platform(request, tracked.record(Step::Reversed).await)?;
+            after_platform(request, tracked.withdraw_inferred().await)?;
             if let Some(payment) = tracked.returned().await.map_err(|_| GatewayError::Unknown)? {
                 let message = "a settlement stands again, and its aid stays refunded";
                 report(Incident::AidAstray, request, message, None);
@@ -553,7 +452,7 @@ async fn return_late_aid(
     bill: String,
     info: Fields,
 ) -> Result<(), GatewayError> {
-    let Some(payment) = paid(&ledger, &bill).await?.filter(is_outstanding) else { return Ok(()) };
+    let Some(payment) = paid(ledger.find(&bill).await?, &bill).filter(is_outstanding) else { return Ok(()) };
     TrackedCancellation::new(&ledger, &payment, &request.msgid).answered(&info).catch_up().await?;
     report(Incident::AidAstray, &request, "aid has gone back that the hospital saw as cash", None);
     Ok(())
@@ -587,6 +486,13 @@ fn refused_cancellation(
         result.map_err(|error| if payment.is_none() { refuse_if_not_sent(error) } else { error })?;
     append_aid_returned(&mut answer, payment);
     Ok(answer)
+}
+
+/// The answer to a cancellation that the platform has done before. Tills take this refusal for a success.
+fn repeated_cancellation(mut answer: Answer, payment: &Payment) -> Answer {
+    let aid = yuan(Parts::from(payment).aid);
+    answer.append_message("err_msg", &format!("共济支付 {aid} 元已退回共济人，此部分不应退还现金"));
+    answer
 }
 
 /// Adds to `err_msg` that the aid of a payment has gone back, because its settlement may stand.

@@ -22,13 +22,11 @@ pub enum Doubt {
     OtherInstitution,
     /// The ledger has paid the bill for another patient, or other rows of the file disagree on who the patient is.
     OtherPatient,
-    /// Neither the file nor the ledger has the settlement of a cancellation.
+    /// Neither the file nor the ledger has the settlement of a cancellation. A valid one makes the bill void.
     SettlementMissing,
     /// The ledger was not restored, or to a later time, or the row lies in the future.
     NotLost,
-    /// The platform may have paid the aid by itself.
-    FamilyAid,
-    /// A platform keeps it by revisions, or an earlier run has found it void.
+    /// A platform keeps it by revisions, or an earlier run has found it void or cancelled.
     Revised,
     /// The till has reversed or cancelled it since the file was written.
     Reversed,
@@ -49,7 +47,7 @@ impl Doubt {
 pub(super) struct Evidence<'a> {
     /// The persons whom the file does not name consistently.
     unclear_persons: HashSet<&'a str>,
-    /// The time after which an earlier restore has lost payments.
+    /// The time after which payments were lost. None if the ledger was never restored.
     lost_after: Option<SystemTime>,
 }
 
@@ -110,6 +108,39 @@ async fn has_other_institution(ledger: &LedgerClient, settlement: &TillRow) -> R
     Ok(!person.is_empty() && !ledger.payments_of_bill(person, &ids::bill(setl_id)).await?.is_empty())
 }
 
+/// The payment of a settlement's message, under whatever number.
+async fn payment_of_message(
+    ledger: &LedgerClient,
+    settlement: &TillRow,
+) -> Result<Option<Payment>, GatewayError> {
+    // Some tills count their messages from 1 each day, and at each window.
+    Ok(ledger.find(&ids::reference(&settlement.msgid)).await?.into_iter().find(|payment| {
+        payment.booked_on.as_ref().is_none_or(|day| *day == settlement.day)
+            && (payment.beneficiary == settlement.person
+                || first_aid(payment) == settlement.aid.fen().cast_signed())
+    }))
+}
+
+/// The payment that the ledger has for a bill under another number or institution than its rows name.
+pub(super) async fn misnamed_payment(
+    client: &Client,
+    rows: &[&TillRow],
+) -> Result<Option<Payment>, GatewayError> {
+    let Some(settlement) = rows.iter().find(|row| row.cancels.is_none()) else { return Ok(None) };
+    let ledger = settlement.ledger(client);
+    for code in
+        [Some(settlement.institution.as_str()), ids::institution(&settlement.msgid)].into_iter().flatten()
+    {
+        if let Some(payment) = payment_of_message(&ledger.under_code(code), settlement).await? {
+            return Ok(Some(payment));
+        }
+    }
+    if settlement.person.is_empty() {
+        return Ok(None);
+    }
+    Ok(ledger.payments_of_bill(&settlement.person, &ids::bill(&settlement.setl_id)).await?.into_iter().next())
+}
+
 /// True if a till has reversed a valid row that the ledger lacks, through a gateway of the restored ledger.
 async fn has_reversed_row(
     client: &Client,
@@ -122,7 +153,11 @@ async fn has_reversed_row(
             row.cancels.is_none() || payment.cancellations.iter().any(|known| known.number == number)
         });
         let infnos = if row.cancels.is_some() { CANCELLATIONS } else { SETTLEMENTS };
-        if !is_kept && row.ledger(client).is_reversed_in_advance(&infnos, &row.msgid).await? {
+        let ledger = row.ledger(client);
+        if !is_kept
+            && (ledger.is_reversed_in_advance(&infnos, &row.msgid).await?
+                || ledger.has_kept_reversal(&row.msgid).await?)
+        {
             return Ok(true);
         }
     }
@@ -149,8 +184,9 @@ pub(super) async fn about(
     let ledger = first.ledger(client);
     let payment = first.payment(&ledger).await?;
     ledger.check_access().await?;
-    let is_void = payment.is_none() && rows.iter().any(|row| row.is_void && row.cancels.is_none());
-    if !is_void && client.is_revised(&first.institution, ids::bill(first.bill().1)).await?.value {
+    // These rows make their bill void, so a second run finds a revision.
+    let is_void = payment.is_none() && !rows.iter().any(|row| row.cancels.is_none() && !row.is_void);
+    if !is_void && ledger.bill(&ids::bill(first.bill().1)).await?.is_revised {
         return Ok(Some(Doubt::Revised));
     }
     if has_reversed_row(client, rows, payment.as_ref()).await? {
@@ -162,18 +198,14 @@ pub(super) async fn about(
                 return Ok(Some(Doubt::OtherPatient));
             }
         }
-        let fits = aid == first_aid(&payment) || aid > first_aid(&payment) && !first.is_aid_of_ledger;
+        let fits = aid == first_aid(&payment);
         return Ok((!fits).then_some(Doubt::RowsDiffer));
     }
 
     let Some(settlement) = rows.iter().find(|row| row.cancels.is_none()) else {
         return Ok(Some(Doubt::SettlementMissing));
     };
-    // Some tills count their messages from 1 each day, and at each window.
-    let is_known = ledger.find(&ids::reference(&settlement.msgid)).await?.iter().any(|payment| {
-        payment.booked_on.as_ref().is_none_or(|day| *day == settlement.day)
-            && (payment.beneficiary == settlement.person || first_aid(payment) == aid)
-    });
+    let is_known = payment_of_message(&ledger, settlement).await?.is_some();
     if is_known {
         return Ok(Some(Doubt::OtherNumber));
     }
@@ -186,17 +218,11 @@ pub(super) async fn about(
     if evidence.unclear_persons.contains(settlement.person.as_str()) {
         return Ok(Some(Doubt::OtherPatient));
     }
-    let lost_after = client.lost_after(&settlement.institution).await?.value;
-    let lost_after = lost_after.map(|last| evidence.lost_after.map_or(last, |earlier| earlier.min(last)));
     let time = format!("{} {}", settlement.day, settlement.time);
-    let may_be_lost = lost_after.is_some_and(|after| {
+    let may_be_lost = evidence.lost_after.is_some_and(|after| {
         let earliest = clock::date_time(at_platform(after));
         time >= earliest || earliest.starts_with(&time)
     });
     let is_future = settlement.day > clock::date_time(SystemTime::now() + CLOCK_MARGIN);
-    Ok(if may_be_lost && !is_future {
-        (!settlement.is_aid_of_ledger).then_some(Doubt::FamilyAid)
-    } else {
-        Some(Doubt::NotLost)
-    })
+    Ok((!may_be_lost || is_future).then_some(Doubt::NotLost))
 }

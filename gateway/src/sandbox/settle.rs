@@ -154,7 +154,10 @@ fn platform_refusal(refusal: GatewayError) -> GatewayError {
     }
     match refusal {
         refusal if refusal.is(Reason::RequestReused) => msgid_reused(),
-        refusal if refusal.is(Reason::InstitutionUnknown) => GatewayError::not_served(),
+        refusal if refusal.is(Reason::InstitutionUnknown) || refusal.is(Reason::CallerNotYours) => {
+            let why = "不是本网关服务的机构。测试环境请使用 H41010000001（医院）或 P41010000001（药店）";
+            GatewayError::invalid_field("fixmedins_code", why)
+        }
         refusal => refusal,
     }
 }

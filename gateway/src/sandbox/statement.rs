@@ -187,8 +187,7 @@ fn read_rows(file: Bytes, reservation: &mut Reservation) -> Result<Vec<Row>, Gat
     let mut rows = Vec::new();
     let mut memory = 0;
     while let Some(line) = lines.next_line()? {
-        let text = Charset::read(line.bytes)
-            .ok_or_else(|| GatewayError::refused("明细文件不正确：TXT 既不是 UTF-8 也不是 GBK"))?;
+        let text = Charset::read(line.bytes);
         if !text.trim().is_empty() {
             memory += ROW_BYTES + text.len();
             reservation.grow_to(memory)?;
@@ -349,11 +348,7 @@ mod tests {
         };
         fuzz::run(&format, |bytes| {
             let text = archive::unpacked(bytes.to_vec()).unwrap_or_else(|_| bytes.to_vec());
-            let rows = Charset::read(&text)
-                .unwrap_or_default()
-                .lines()
-                .map(Row::read)
-                .collect::<Result<Vec<_>, _>>();
+            let rows = Charset::read(&text).lines().map(Row::read).collect::<Result<Vec<_>, _>>();
             match rows {
                 // The columns of an answer have another order, so they are only written.
                 Ok(rows) => {

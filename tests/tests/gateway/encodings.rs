@@ -180,3 +180,22 @@ fn other_requests_pass_in_every_encoding_and_undecodable_ones_are_refused() {
         }
     });
 }
+
+/// A platform that shortens a name by bytes must not cost the patient her aid.
+#[test]
+fn a_character_that_is_cut_loses_no_aid() {
+    run(async |seed| {
+        let hospital = Hospital::open(seed).await;
+        let cut = |text: String| {
+            let (before, after) = text.split_once('甲').expect("the character");
+            [before.as_bytes(), &"甲".as_bytes()[..1], after.as_bytes()].concat()
+        };
+        let info = json!({"psn_name": "测试甲", "setl_id": "S1", "psn_cert_type": "01", "certno": "TEST-ID-1", "psn_cash_pay": 9});
+        let settled = cut(json!({"infcode": 0, "output": {"setlinfo": info}}).to_string());
+        let upstream = listen(axum::Router::new().fallback(async move || settled)).await;
+        let request = cut(message("2207", &hospital.msgid(), &json!({"psn_name": "测试甲"})));
+        let answer = gateway_for(&hospital.client, &upstream).answer(&unsigned(), request.into()).await;
+        let body = axum::body::to_bytes(answer.into_body(), 1 << 20).await.expect("a body");
+        assert_eq!(Row::of(&serde_json::from_slice(&body).expect("JSON")).aid(), 900);
+    });
+}

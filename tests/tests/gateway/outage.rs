@@ -145,28 +145,23 @@ fn without_a_quorum_a_patient_without_donors_notices_nothing() {
     });
 }
 
-/// Otherwise, the till would pay out the aid in cash.
+/// The ledger does not know what it lacks. Otherwise, the till would pay out the aid in cash.
 #[test]
-fn a_settlement_whose_payment_is_lost_is_held() {
+fn a_reload_holds_and_releases_single_bills() {
     run(async |seed| {
-        let hospital = Hospital::open(seed).await;
-        let aided = hospital.settle("TEST-ID-1", "390", "11").await;
-        let unaided = hospital.settle("TEST-ID-9", "390", "11").await;
+        let mut hospital = Hospital::open(seed).await;
+        let held = hospital.settle("TEST-ID-1", "390", "11").await;
+        let other = hospital.settle("TEST-ID-9", "390", "11").await;
         let (_restored, client) = start_ledger().await;
         let upstream = hospital.platform.serve().await;
-        let id = aided.text("setl_id");
-        for (held, row, is_done) in
-            [("*", &aided, false), (id, &aided, false), ("*", &unaided, false), (id, &unaided, true)]
-        {
-            let gateway = started(&client, &settings(&upstream, &format!("hold_cancellations = ['{held}']")));
-            let answer = send(&gateway, &message("2208", &hospital.msgid(), &row.cancellation_data())).await;
-            assert!(answer.contains(if is_done { r#""infcode":0"# } else { "尚未补记" }), "{held}: {answer}");
-        }
-
-        // The gateway knows that this one has had no aid.
-        let mut holding = hospital;
-        holding.gateway = started(&client, &settings(&upstream, "hold_cancellations = ['*']"));
-        holding.cancel(&holding.settle("TEST-ID-9", "390", "11").await).await;
+        hospital.gateway = started(&client, &settings(&upstream, ""));
+        let setting = format!("hold_cancellations = ['{}']", held.text("setl_id"));
+        hospital.gateway.reload(|| Ok(settings(&upstream, &setting)));
+        let answer = hospital.send("2208", &held.cancellation_data()).await.to_string();
+        assert!(answer.contains("尚未补记"), "{answer}");
+        hospital.cancel(&other).await;
+        hospital.gateway.reload(|| Ok(settings(&upstream, "")));
+        hospital.cancel(&held).await;
     });
 }
 

@@ -1,10 +1,11 @@
-//! Sums of days whose payments a restore has lost.
+//! Cancellations, sums and claims of days whose payments a restore has lost.
 
 use super::books::{Hospital, Row, groups};
 use super::hospital::{HOSPITAL, gateway_for};
 use super::national::day;
+use client::Caller;
 use gateway::PersonKey;
-use gateway::reentry::{TillRow, reenter};
+use gateway::reentry::{Hold, TillRow, reenter};
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 use tests::harness::run;
@@ -42,6 +43,19 @@ impl Hospital {
         self.gateway = gateway_for(&self.client, &self.platform.serve().await);
     }
 
+    async fn catch_up(&self) {
+        let report = self.client.acting_as(Caller::province("41")).report_caught_up("41");
+        report.send().await.expect("an answer").done().expect("it is recorded");
+    }
+
+    /// Sends a message that the gateway must refuse because of the restore.
+    async fn assert_waits(&self, infno: &str, data: &Value) {
+        let arrived = self.platform.books.lock().arrived;
+        let answer = self.send(infno, data).await;
+        assert!(answer["infcode"] == -1 && answer["err_msg"].to_string().contains("补记"), "{answer}");
+        assert_eq!(self.platform.books.lock().arrived, arrived);
+    }
+
     /// Sends sums. Returns true if they balance, and true if the answer names the restore.
     async fn compare(&self, infno: &str, sums: &Value) -> (bool, bool) {
         let answer = self.send(infno, sums).await;
@@ -62,7 +76,6 @@ impl Hospital {
             psn_no: row.text("psn_no").into(),
             person: PersonKey::new("sandbox").person("01", PATIENT).to_string(),
             aid: "9.00".parse().expect("an amount"),
-            is_aid_of_ledger: true,
             classes: ["insutype", "clr_type", "clr_optins"].map(|name| row.text(name).into()),
             day: row.day().into(),
             time: "12:00:00".into(),
@@ -80,10 +93,10 @@ fn rows_that_are_entered_days_later_count_on_their_own_days() {
     run(async |seed| {
         let mut hospital = Hospital::open(seed).await;
         let backup = hospital.save_backup();
-        hospital.platform.books.lock().day = day(5);
+        hospital.platform.books.lock().day = day(45);
         let standing = hospital.settle(PATIENT, "390", "11").await;
         let cancelled = hospital.settle(PATIENT, "390", "11").await;
-        hospital.platform.books.lock().day = day(3);
+        hospital.platform.books.lock().day = day(43);
         let cancellation = hospital.cancel(&cancelled).await;
         let lost = vec![
             hospital.till_row(&standing, None),
@@ -104,6 +117,8 @@ fn rows_that_are_entered_days_later_count_on_their_own_days() {
             assert_eq!(hospital.compare("3201", &sums).await, (true, true), "{sums}");
         }
         let claim = Row::sums(&rows, json!({"begndate": rows[0].day(), "enddate": rows[2].day()}));
+        hospital.assert_waits("3203", &claim).await;
+        hospital.catch_up().await;
         assert_eq!(hospital.compare("3203", &claim).await, (true, true));
         assert!(hospital.compare("3201", &empty_day(0)).await.0, "the day of their entry has none of them");
 
@@ -111,6 +126,39 @@ fn rows_that_are_entered_days_later_count_on_their_own_days() {
         let backup = hospital.save_backup();
         hospital.restore(&backup).await;
         assert_eq!(hospital.compare("3203", &claim).await, (true, false));
+    });
+}
+
+#[test]
+fn no_till_pays_lost_aid_out_in_cash() {
+    run(async |seed| {
+        let mut hospital = Hospital::open(seed).await;
+        let kept = hospital.settle(PATIENT, "390", "11").await;
+        let backup = hospital.save_backup();
+        let entered = hospital.settle(PATIENT, "390", "11").await;
+        let unpaid = hospital.settle(PATIENT, "390", "11").await;
+        let ordinary = hospital.settle("TEST-NOBODY", "390", "11").await;
+        hospital.restore(&backup).await;
+        for row in [&entered, &unpaid, &ordinary] {
+            hospital.assert_waits("2208", &row.cancellation_data()).await;
+        }
+        assert_eq!(hospital.cancel(&kept).await.aid(), -900);
+        hospital.cancel(&hospital.settle("TEST-NOBODY", "390", "11").await).await;
+
+        let late = |row: &Row| TillRow { time: "23:59:59".into(), ..hospital.till_row(row, None) };
+        let above_quota = TillRow { aid: "501.00".parse().expect("an amount"), ..late(&unpaid) };
+        let report = reenter(&hospital.client, vec![late(&entered), above_quota.clone()], None, false).await;
+        let holds = Vec::from_iter(report.expect("an answer").differences.iter().map(|bill| bill.hold));
+        assert_eq!(holds, [Some(Hold::InLedger)]);
+        assert_eq!(hospital.cancel(&entered).await.aid(), -900);
+        hospital.catch_up().await;
+        hospital.cancel(&ordinary).await;
+        hospital.assert_waits("2208", &unpaid.cancellation_data()).await;
+
+        // The patient has paid, and the hospital has booked that as cash.
+        let in_cash = TillRow { is_void: true, ..above_quota };
+        reenter(&hospital.client, vec![in_cash], None, false).await.expect("an answer");
+        assert_eq!(hospital.cancel(&unpaid).await.aid(), 0);
     });
 }
 

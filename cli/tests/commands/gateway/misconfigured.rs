@@ -1,12 +1,14 @@
-//! A gateway with another province's certificate, or with a wrong clock, moves no wrong money.
+//! A gateway with another province's certificate, another key, or with a wrong clock, moves no wrong money.
 
-use super::process::{GatewayProcess, configure, platform, post};
+use super::process::{GatewayProcess, KEY, command, configure, platform, post, record_key, section};
 use crate::family::{FATHER, HOSPITAL, bind, populate, yuan};
 use crate::program::Secured;
+use crate::single_node::SingleNode;
 use client::Caller;
 use node::host::clock::Clock;
 use serde_json::{Value, json};
 use std::path::Path;
+use std::time::UNIX_EPOCH;
 
 const BILL: &str = "S1";
 const HOUR_MS: i64 = 3_600_000;
@@ -15,6 +17,7 @@ const HOUR_MS: i64 = 3_600_000;
 async fn start(clock: Clock, name: &str) -> (Secured, GatewayProcess) {
     let secured = Secured::with_clock(clock).await;
     let cluster = &secured.cluster;
+    keep_in_ledger(cluster, "32").await;
     populate(cluster, yuan("500.00")).await;
     bind(cluster, yuan("100.00")).await;
     let settle = cluster.acting_as(Caller::institution(HOSPITAL)).settle(FATHER, HOSPITAL, yuan("10.00"));
@@ -26,6 +29,11 @@ async fn start(clock: Clock, name: &str) -> (Secured, GatewayProcess) {
     let flags = ["--addr", &cluster.node.api_address().to_string(), "--certs", &secured.path("gateway")];
     let gateway = GatewayProcess::start_with(Path::new(&folder), &flags).await;
     (secured, gateway)
+}
+
+/// The request has the node's own time, which may differ from this machine's.
+async fn keep_in_ledger(cluster: &SingleNode, province: &str) {
+    cluster.done(cluster.national().set_account_keeping(province, UNIX_EPOCH, false)).await;
 }
 
 /// The time in China by the ledger's clock, as in "2026-12-01T10:00:00".
@@ -46,13 +54,46 @@ async fn a_payment_that_is_hidden_from_the_gateway_is_not_taken_for_none() {
     for (infno, data, outcome) in [
         ("2208", json!({"setl_id": BILL}), r#""infcode":-1"#),
         ("2601", json!({"omsgid": "M1", "oinfno": "2207"}), r#""infcode":-1"#),
-        ("3203", json!({"begndate": day, "enddate": day, "acct_pay": 10}), "未扣除共济支付"),
+        ("3203", json!({"begndate": day, "enddate": day, "acct_pay": 10}), r#""infcode":-1"#),
     ] {
         gateway.assert_response(message(&secured, HOSPITAL, infno, &data), &[outcome, "证书"]).await;
     }
     // An institution that the ledger does not know has never had aid.
     let unknown = message(&secured, "H41019999999", "2208", &json!({"setl_id": BILL}));
     gateway.assert_response(unknown, super::DONE).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_check_refuses_what_would_cost_aid() {
+    let secured = Secured::with_clock(Clock::default()).await;
+    let cluster = &secured.cluster;
+    let folder = secured.path("");
+    let folder = Path::new(&folder);
+    configure(folder, "http://127.0.0.1:9", &section(folder, HOSPITAL, "secret"));
+    secured.issue("henan", "gateway/41");
+    secured.issue("jiangsu", "gateway/32");
+    let assert_check = |certs: &str, code: i32, words: &str| {
+        let address = cluster.node.api_address().to_string();
+        let checked = command(folder, &["--check", "--addr", &address, "--certs", certs]).output();
+        let checked = checked.expect("the program runs");
+        let said = String::from_utf8_lossy(&checked.stderr);
+        assert!(checked.status.code() == Some(code) && said.contains(words), "{checked:?}");
+        assert_eq!(said.is_empty(), words.is_empty(), "{said}");
+    };
+    assert_check("jiangsu", 7, "gateway/41");
+    assert_check("henan", 0, "person_key_file is not checked");
+    record_key(cluster, "the key that is in force").await;
+    assert_check("henan", 8, "another one than the ledger's");
+    record_key(cluster, KEY).await;
+    assert_check("henan", 0, "");
+
+    keep_in_ledger(cluster, "41").await;
+    assert_check("henan", 8, "money can be spent twice");
+    let flags = ["--addr", &cluster.node.api_address().to_string(), "--certs", "henan"];
+    GatewayProcess::start_with(folder, &flags)
+        .await
+        .wait_for_page("/metrics", &["accounts_kept_twice 1"])
+        .await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

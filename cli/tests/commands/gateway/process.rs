@@ -1,9 +1,13 @@
 //! A gateway's process with its files, a hospital that sends to it, and a platform behind it.
 
+use crate::single_node::SingleNode;
+use client::v1::SetPersonKeys;
+use gateway::PersonKey;
 use gateway::signature::{Family, Key, Tif};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
 use rustix::process::Signal;
 use std::fs;
+use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
@@ -16,6 +20,8 @@ use tokio_rustls::rustls::{ClientConfig, RootCertStore, ServerConfig};
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 
 pub const TIMEOUT: Duration = Duration::from_secs(120);
+/// The pseudonymisation key.
+pub const KEY: &str = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
 /// The words in each message that must never be logged.
 pub const PRIVATE: [&str; 2] = ["测试甲", "TEST-ID-7"];
 
@@ -151,9 +157,16 @@ pub async fn send(address: String, tls: Option<TlsConnector>, request: String) -
     }
 }
 
+/// Lets the ledger have this pseudonymisation key alone.
+pub async fn record_key(one: &SingleNode, key: &str) {
+    let fingerprints = vec![PersonKey::new(key).fingerprint()];
+    one.done(one.national().call(SetPersonKeys { fingerprints })).await;
+}
+
 /// Writes the settings.
 pub fn configure(folder: &Path, upstream: &str, more: &str) {
-    fs::write(folder.join("person.key"), "made-up-key").expect("written");
+    fs::write(folder.join("person.key"), KEY).expect("written");
+    fs::set_permissions(folder.join("person.key"), PermissionsExt::from_mode(0o600)).expect("its mode");
     let usual = "listen = '127.0.0.1:0'\nmonitor_listen = '127.0.0.1:0'\nperson_key_file = 'person.key'";
     fs::write(folder.join("gateway.toml"), format!("{usual}\nupstream = '{upstream}'\n{more}"))
         .expect("written");
