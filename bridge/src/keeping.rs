@@ -1,11 +1,12 @@
-//! The ledger's side of a changeover: waits for its date, and ends the quotas of a province that leaves.
+//! The ledger's side of a changeover: waits for its date, says who may book on either side of it, and ends the quotas of a
+//! province that leaves.
 
 use crate::error::{BridgeError, Exit, Result, mask};
-use crate::ledger::{Ledger, LedgerStatus, ledger_error};
-use client::v1::{Relation, RelationState};
-use client::{Outcome, Reason, Side};
+use crate::ledger::{Ledger, LedgerStatus, ledger_error, time_of};
+use client::v1::{PostingKind, Relation, RelationState};
+use client::{Error, Outcome, Reason, Side};
 use i18n::message;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 use tokio::time::sleep;
 
 /// The tick interval of a command. It is shorter than that of the service, because somebody waits.
@@ -22,6 +23,84 @@ pub enum AccountKeeping {
     Inside,
     /// In the province's own book.
     Outside,
+}
+
+/// The purpose for which a bridge follows the feed.
+///
+/// While the ledger keeps the accounts, its list says that a book must have spent all frozen money. Any client of the
+/// province can cause that by mistake, so only a hand-back acts on such a list.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Task {
+    /// It waits while the ledger keeps the accounts.
+    Service,
+    /// `take-over` or `leave`.
+    Command,
+    HandBack,
+}
+
+impl Task {
+    /// True if the task may call the book, and false if it must wait. Fails if it must end.
+    pub fn may_book(self, ledger: &Ledger, status: &LedgerStatus) -> Result<bool> {
+        match (self, status.is_outside()) {
+            (Task::Service | Task::Command, true) | (Task::HandBack, false) => Ok(true),
+            (Task::Service, false) => Ok(false),
+            (Task::Command, false) => Err(ledger_keeps_accounts(&ledger.province)),
+            (Task::HandBack, true) => Err(BridgeError::new(
+                Exit::WrongState,
+                message!("the accounts have got another keeper meanwhile"),
+            )
+            .next(message!("keep the service running: it gives back what the hand-back has taken"))),
+        }
+    }
+}
+
+/// The error for accounts that the ledger keeps, with the two ways on.
+pub fn ledger_keeps_accounts(province: &str) -> BridgeError {
+    BridgeError::new(Exit::WrongState, message!("the ledger keeps the accounts, so the bridge books nothing")).next(
+        message!(
+            "if that is a mistake: gongji send set-account-keeping --province {} --outside --effective now; otherwise: gongji-bridge hand-back",
+            province
+        ),
+    )
+}
+
+/// Milliseconds since 1970.
+pub fn millis(time: SystemTime) -> u64 {
+    time.duration_since(SystemTime::UNIX_EPOCH).map_or(0, |since| since.as_millis() as u64)
+}
+
+/// True if the accounts are externally held by a later changeover than the one at this time, which the ledger still has.
+pub async fn have_come_back(ledger: &Ledger, status: &LedgerStatus, changeover_ms: u64) -> Result<bool> {
+    if !status.is_outside() || millis(status.since()) <= changeover_ms {
+        return Ok(false);
+    }
+    let versions =
+        ledger.client.province(&ledger.province).await.map_err(ledger_error)?.value.keeping_versions;
+    Ok(versions.iter().any(|version| version.outside && millis(time_of(version.effective)) == changeover_ms))
+}
+
+/// False if the feed from an index on shows that the ledger has credited nothing while it kept the accounts. The book then
+/// lacks only payments and refunds. A credit may be a balance that the book has, too, so only an operator can book it.
+pub async fn may_have_credited(ledger: &Ledger, status: &LedgerStatus, mut from: u64) -> Result<bool> {
+    let mut feed = ledger.client.feed(Some(from)).skipping_unreachable_nodes();
+    while from.cast_signed() <= status.index {
+        let page = match (feed.next().await, feed.lost()) {
+            (_, Some(lost)) => {
+                from = lost.end;
+                feed = ledger.client.feed(Some(from)).skipping_unreachable_nodes();
+                continue;
+            }
+            (Err(Error::Compacted { .. }), None) => return Ok(true),
+            (page, None) => page.map_err(ledger_error)?,
+        };
+        let postings = page.events.iter().flat_map(|event| &event.postings);
+        let mut own = postings.filter(|posting| posting.area.starts_with(&ledger.province));
+        if own.any(|posting| !posting.outside && posting.kind() == PostingKind::Credited) {
+            return Ok(true);
+        }
+        from = page.next;
+    }
+    Ok(false)
 }
 
 /// Waits until the accounts are kept as wanted. Fails if no such change is scheduled.
@@ -41,10 +120,9 @@ pub async fn wait_for_keeping(ledger: &Ledger, keeping: AccountKeeping) -> Resul
             } else {
                 message!("the accounts of province {} are not inside the ledger", province)
             };
-            let next = message!(
-                "send set_account_keeping with outside = {outside}, as docs/bridge.md shows",
-                outside
-            );
+            let keeper = if outside { "outside" } else { "ledger" };
+            let next =
+                format!("gongji scheme keeping {keeper} --province {province} --from now | gongji submit");
             return Err(BridgeError::new(Exit::WrongState, what).next(next));
         };
         let remaining = until.duration_since(status.time).unwrap_or_default();

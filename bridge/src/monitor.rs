@@ -2,6 +2,7 @@
 
 use crate::call::{Action, reason_word};
 use crate::error::BridgeError;
+use crate::keeping::ledger_keeps_accounts;
 use crate::ledger::{Ledger, LedgerStatus};
 use axum::Router;
 use axum::http::StatusCode;
@@ -85,9 +86,16 @@ impl BridgeState {
         self.ledger_status.as_ref().is_some_and(|ledger_status| ledger_status.at.elapsed() < MAX_STATUS_AGE)
     }
 
-    /// The age of the oldest entry that is not booked, as far as it is known.
+    fn ledger_keeps_accounts(&self) -> bool {
+        self.ledger_status.as_ref().is_some_and(|status| !status.is_outside())
+    }
+
+    /// The age of the oldest entry that is due and not booked, as far as it is known.
     fn lag(&self) -> Duration {
         let mut lag = Duration::ZERO;
+        if self.ledger_keeps_accounts() {
+            return lag;
+        }
         if let Some(target) = self.target
             && target.index >= self.progress.next_index
         {
@@ -177,6 +185,14 @@ impl Monitor {
         tracing::warn!(source, "{message}; trying again");
     }
 
+    /// Logs that the service begins to wait because the ledger keeps the accounts.
+    pub fn record_waiting(&self) {
+        if self.failing.lock().insert("keeping") {
+            let error = ledger_keeps_accounts(&self.province).for_log();
+            tracing::error!(next = error.next, "{}", error.what);
+        }
+    }
+
     /// Logs that a source works again, if it has failed.
     pub fn record_recovery(&self, source: &'static str) {
         if self.failing.lock().remove(source) {
@@ -200,8 +216,9 @@ impl Monitor {
         if state.lag() > self.max_lag {
             reasons.push(format!("the bridge is {} s behind the ledger", state.lag().as_secs()));
         }
-        if state.ledger_status.as_ref().is_some_and(|status| !status.is_outside()) {
-            reasons.push("the ledger keeps the accounts: run gongji-bridge hand-back".into());
+        if state.ledger_keeps_accounts() {
+            let error = ledger_keeps_accounts(&self.province).for_log();
+            reasons.push(format!("{}; {}", error.what, error.next));
         }
         reasons
     }
@@ -236,6 +253,11 @@ impl Monitor {
             ("book_up", "1 while the book answers", state.database_up.into()),
             ("database_up", "The older name of book_up", state.database_up.into()),
             ("ledger_up", "1 while the ledger answers", state.ledger_up().into()),
+            (
+                "ledger_keeps_accounts",
+                "1 while the ledger keeps the accounts, and the bridge books nothing",
+                state.ledger_keeps_accounts().into(),
+            ),
             ("next_index", "All entries before this index are booked", progress.next_index as f64),
             ("lag_seconds", "The age of the oldest entry that is not booked", state.lag().as_secs_f64()),
             ("open_applications", "Applications that wait for the ledger", progress.applications as f64),

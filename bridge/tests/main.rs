@@ -17,6 +17,7 @@ mod http_check;
 mod http_speed;
 mod ids;
 mod isolation;
+mod keeper;
 mod memory_book;
 mod mistakes;
 mod mysql_transactions;

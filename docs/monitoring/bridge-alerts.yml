@@ -15,14 +15,21 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The book of {{ $labels.instance }} does not answer"
-          next: "See the bridge's log, then gongji-bridge check"
+          next: "See the bridge's log, which names the error"
       - alert: GongjiBridgeLedgerDown
         expr: gongji_bridge_ledger_up == 0
         for: 2m
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} does not reach the ledger"
-          next: "gongji-bridge check, then gongji status"
+          next: "See the bridge's log, then gongji status"
+      - alert: GongjiBridgeLedgerKeepsAccounts
+        expr: gongji_bridge_ledger_keeps_accounts == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The ledger keeps the accounts of {{ $labels.instance }}, so the bridge books nothing and donors get no new quota"
+          next: "If that is a mistake: gongji send set-account-keeping --province NN --outside --effective now. Otherwise: gongji-bridge hand-back"
       - alert: GongjiBridgeBehind
         expr: gongji_bridge_lag_seconds > 60
         for: 5m
@@ -43,7 +50,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The book does not cover the quotas of {{ $value }} accounts, so they do not pay"
-          next: "See Uncovered quotas in docs/bridge.md"
+          next: "See Uncovered quotas in docs/bridge-repair.md"
       - alert: GongjiBridgeIdsFreed
         expr: gongji_bridge_freed_ids > 0
         for: 15m

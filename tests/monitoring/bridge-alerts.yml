@@ -8,6 +8,7 @@ tests:
       - { series: 'up{job="gongji-bridge",instance="a"}', values: '0x30' }
       - { series: 'gongji_bridge_database_up{instance="a"}', values: '0x30' }
       - { series: 'gongji_bridge_ledger_up{instance="a"}', values: '0x30' }
+      - { series: 'gongji_bridge_ledger_keeps_accounts{instance="a"}', values: '1x30' }
       - { series: 'gongji_bridge_lag_seconds{instance="a"}', values: '200x30' }
       - { series: 'gongji_bridge_refused_accounts{instance="a"}', values: '2x30' }
       - { series: 'gongji_bridge_waiting_accounts{instance="a"}', values: '3x30' }
@@ -21,6 +22,7 @@ tests:
           - { labels: '{alertname="GongjiBridgeDown"}', value: 1 }
           - { labels: '{alertname="GongjiBridgeDatabaseDown"}', value: 1 }
           - { labels: '{alertname="GongjiBridgeLedgerDown"}', value: 1 }
+          - { labels: '{alertname="GongjiBridgeLedgerKeepsAccounts"}', value: 1 }
           - { labels: '{alertname="GongjiBridgeBehind"}', value: 1 }
           - { labels: '{alertname="GongjiBridgeCallsRefused"}', value: 1 }
           - { labels: '{alertname="GongjiBridgeQuotasUncovered"}', value: 1 }
@@ -33,6 +35,7 @@ tests:
       - { series: 'up{job="gongji-bridge",instance="a"}', values: '1x30' }
       - { series: 'gongji_bridge_database_up{instance="a"}', values: '1x30' }
       - { series: 'gongji_bridge_ledger_up{instance="a"}', values: '1x30' }
+      - { series: 'gongji_bridge_ledger_keeps_accounts{instance="a"}', values: '0x30' }
       - { series: 'gongji_bridge_lag_seconds{instance="a"}', values: '1x30' }
       - { series: 'gongji_bridge_refused_accounts{instance="a"}', values: '0x30' }
       - { series: 'gongji_bridge_waiting_accounts{instance="a"}', values: '0 1 0x28' }

@@ -3,16 +3,11 @@
 use super::version::Position;
 use crate::call::{Action, fen, signed_fen};
 use crate::error::{Result, unreadable};
+use crate::keeping::millis;
 use crate::ledger::time_of;
 use client::v1::{BookAccount, PostingKind};
 use i18n::message;
 use serde::{Deserialize, Serialize};
-use std::time::SystemTime;
-
-/// Milliseconds since 1970.
-pub fn millis(time: SystemTime) -> u64 {
-    time.duration_since(SystemTime::UNIX_EPOCH).map_or(0, |since| since.as_millis() as u64)
-}
 
 /// An application that has not ended.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

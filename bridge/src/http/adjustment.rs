@@ -46,7 +46,7 @@ pub async fn ensure_agreed(
         format_signed(taken)
     );
     Err(BridgeError::new(Exit::Differs, what).next(message!(
-        "read \"Take over\" in docs/bridge.md; only if no account has had these amounts yet, run it again with --adjust-balances"
+        "read docs/bridge-take-over.md; only if no account has had these amounts yet, run it again with --adjust-balances"
     )))
 }
 

@@ -1,7 +1,7 @@
 //! Takes the accounts over from the ledger, and hands them back. Each command may be killed, and run again.
 //!
 //! The ledger's list says what the book must show on either side of a changeover, so these commands only wait for the
-//! date, and then do what the service does.
+//! date, and then do what the service does. The service itself waits while the ledger keeps the accounts.
 
 use super::adjustment::{Balances, ensure_agreed};
 use super::bridge::Bridge;
@@ -9,7 +9,10 @@ use super::mirror;
 use super::store::{Scan, Store, TakeOver};
 use super::survey::has_been_called;
 use crate::error::{BridgeError, Exit, Result};
-use crate::keeping::{AccountKeeping, MAX_CONCURRENT_RELEASES, TICK_INTERVAL, release, wait_for_keeping};
+use crate::keeping::{
+    AccountKeeping, MAX_CONCURRENT_RELEASES, TICK_INTERVAL, Task, ledger_keeps_accounts, release,
+    wait_for_keeping,
+};
 use crate::request::DEBIT_WINDOW;
 use futures::{StreamExt, TryStreamExt, stream};
 use i18n::{message, tr};
@@ -34,8 +37,7 @@ fn ensure_none_refused(store: &Store) -> Result<()> {
 async fn list_after_changeover(bridge: &Bridge, store: &mut Store, keeping: AccountKeeping) -> Result<()> {
     loop {
         wait_for_keeping(&bridge.ledger, keeping).await?;
-        mirror::list(&bridge.ledger, store).await?;
-        if store.state.is_outside == (keeping == AccountKeeping::Outside) {
+        if mirror::list(&bridge.ledger, store, Some(keeping)).await? {
             return Ok(());
         }
         sleep(RETRY_INTERVAL).await;
@@ -58,7 +60,7 @@ pub async fn take_over(bridge: &Bridge, balances: Balances) -> Result<String> {
     store.state.take_over = TakeOver::Done;
     store.commit()?;
 
-    bridge.catch_up(&mut store, TICK_INTERVAL).await?;
+    bridge.catch_up(&mut store, TICK_INTERVAL, Task::Command).await?;
     ensure_none_refused(&store)?;
     let sum = format_signed(store.state.counts.total);
     Ok(tr!("taken over at index {}: {sum} yuan are frozen for the ledger", index, sum))
@@ -73,7 +75,7 @@ pub async fn hand_back(bridge: &Bridge) -> Result<String> {
 
     let store = &mut Store::temporary()?;
     list_after_changeover(bridge, store, AccountKeeping::Inside).await?;
-    bridge.catch_up(store, TICK_INTERVAL).await?;
+    bridge.catch_up(store, TICK_INTERVAL, Task::HandBack).await?;
     ensure_none_refused(store)?;
     Ok(tr!("handed back: nothing is frozen for the ledger"))
 }
@@ -86,11 +88,10 @@ pub async fn leave(bridge: &Bridge) -> Result<String> {
     }
     bridge.book.probe().await?;
     if !bridge.ledger.status().await?.is_outside() {
-        return Err(BridgeError::new(Exit::WrongState, message!("the ledger keeps the accounts"))
-            .next("gongji-bridge hand-back"));
+        return Err(ledger_keeps_accounts(&bridge.ledger.province));
     }
     let store = &mut Store::temporary()?;
-    bridge.catch_up(store, TICK_INTERVAL).await?;
+    bridge.catch_up(store, TICK_INTERVAL, Task::Command).await?;
 
     let mut released = 0;
     let mut scan = Scan::default();
@@ -100,7 +101,7 @@ pub async fn leave(bridge: &Bridge) -> Result<String> {
         let counts: Vec<usize> = releases.buffer_unordered(MAX_CONCURRENT_RELEASES).try_collect().await?;
         released += counts.iter().sum::<usize>();
     }
-    bridge.catch_up(store, TICK_INTERVAL).await?;
+    bridge.catch_up(store, TICK_INTERVAL, Task::Command).await?;
     ensure_none_refused(store)?;
 
     let total = store.state.counts.total;

@@ -13,6 +13,7 @@ use super::store::{Scan, Store, Trouble};
 use super::survey::{Reading, read_accounts};
 use super::version::Position;
 use crate::error::{BridgeError, Exit, Result};
+use crate::keeping::ledger_keeps_accounts;
 use crate::ledger::ledger_error;
 use client::Feed;
 use client::v1::DeclineReason;
@@ -151,7 +152,7 @@ async fn compare_round(
 pub async fn compare(bridge: &Bridge, print: impl Fn(String)) -> Result<String> {
     bridge.book.probe().await?;
     let store = &mut Store::temporary()?;
-    mirror::list(&bridge.ledger, store).await?;
+    mirror::list(&bridge.ledger, store, None).await?;
     let next_index = store.state.next_index.expect("the accounts are listed");
     let frozen = format_signed(store.state.counts.total);
     let mut feed = bridge.ledger.client.feed(Some(next_index));
@@ -196,5 +197,13 @@ pub async fn compare(bridge: &Bridge, print: impl Fn(String)) -> Result<String> 
             ),
         ),
     };
-    Err(error.next(message!("docs/bridge.md explains each cause, under \"Compare\"")))
+    if differing > 0 && !store.state.is_outside {
+        let error = ledger_keeps_accounts(&bridge.ledger.province);
+        return Err(error.context(message!(
+            "{differing} of {accounts} accounts differ",
+            differing,
+            accounts
+        )));
+    }
+    Err(error.next(message!("docs/bridge-watch.md explains each cause")))
 }

@@ -1,6 +1,5 @@
 //! The loop of the bridge: applies the feed to the store, and runs the jobs that follow from it.
 
-use super::account::millis;
 use super::booking::{self, Applications, Report};
 use super::bridge::Bridge;
 use super::parties::Obstacle;
@@ -8,8 +7,10 @@ use super::schedule::{self, Schedule};
 use super::store::{Store, Tables};
 use super::{mirror, survey};
 use crate::error::{BridgeError, Exit, Result};
+use crate::keeping::{AccountKeeping, Task, millis};
 use crate::ledger::{LedgerStatus, ledger_error};
 use crate::monitor::{Progress, poll_ledger};
+use crate::request::debit_deadline;
 use client::v1::event::Kind;
 use client::{Error, FeedPage, Reason};
 use i18n::message;
@@ -31,8 +32,6 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 const SECOND: Duration = Duration::from_secs(1);
 /// The number of probes after which the certificates are read again.
 const RELOAD_PROBES: u64 = 60;
-/// The time after the date of a changeover by which the ledger has an entry that is past it.
-const CHANGEOVER_MARGIN: Duration = Duration::from_secs(3);
 /// The lag behind the ledger from which no job begins. An id may have changed hands in the part that is not read yet.
 const MAX_MIRROR_LAG: Duration = Duration::from_secs(30);
 
@@ -68,19 +67,21 @@ enum PassEnd {
     CaughtUp,
     /// The accounts must be listed again.
     MustList,
+    /// The accounts do not have the keeper that the task needs, or have had another one.
+    OtherKeeper,
 }
 
 impl Bridge {
     /// Follows the feed for ever. Fails only if the operator must act, or the store cannot be used.
     pub async fn follow(&self, store: &mut Store, tick: Duration) -> Result<()> {
-        self.follow_until(store, tick, None).await
+        self.follow_until(store, tick, Task::Service, None).await
     }
 
     /// Follows the feed until everything that the ledger has now is booked or refused, and the debits for it, too.
-    pub async fn catch_up(&self, store: &mut Store, tick: Duration) -> Result<()> {
+    pub async fn catch_up(&self, store: &mut Store, tick: Duration, task: Task) -> Result<()> {
         // The second pass books the debits of the first one.
         for _ in 0..2 {
-            self.follow_until(store, tick, Some(&self.ledger.status().await?)).await?;
+            self.follow_until(store, tick, task, Some(&self.ledger.status().await?)).await?;
         }
         Ok(())
     }
@@ -89,15 +90,17 @@ impl Bridge {
         &self,
         store: &mut Store,
         tick: Duration,
+        task: Task,
         goal: Option<&LedgerStatus>,
     ) -> Result<()> {
         let mut probes = JoinSet::new();
         probes.spawn(poll_ledger(self.ledger.clone(), self.monitor.clone(), tick));
         probes.spawn(self.clone().poll_book());
         loop {
-            match self.pass(store, goal).await {
+            match self.pass(store, task, goal).await {
                 Ok(PassEnd::CaughtUp) => return store.commit(),
                 Ok(PassEnd::MustList) => store.state.next_index = None,
+                Ok(PassEnd::OtherKeeper) => sleep(tick).await,
                 Err(error) if error.exit == Exit::Unreachable => {
                     self.monitor.record_error("ledger", &error.for_log().summary());
                     sleep(LEDGER_BACKOFF).await;
@@ -148,15 +151,37 @@ impl Bridge {
         }
     }
 
+    /// Lists the accounts if the store needs that. Returns the ledger's status, or none if the task must wait.
+    async fn prepare(&self, store: &mut Store, task: Task) -> Result<Option<LedgerStatus>> {
+        loop {
+            let status = self.ledger.status().await?;
+            let state = &mut store.state;
+            mirror::check_ledger(&self.ledger, &status, state)?;
+            if !task.may_book(&self.ledger, &status)? {
+                self.monitor.record_waiting();
+                return Ok(None);
+            }
+            self.monitor.record_recovery("keeping");
+
+            if let Some(next_index) = state.next_index
+                && state.is_outside == status.is_outside()
+                && [0, millis(status.since())].contains(&state.changeover_ms)
+            {
+                state.changeover_ms = millis(status.since());
+                state.unread_index = next_index;
+                return Ok(Some(status));
+            }
+            let keeping =
+                if task == Task::HandBack { AccountKeeping::Inside } else { AccountKeeping::Outside };
+            if !mirror::list(&self.ledger, store, Some(keeping)).await? {
+                return Ok(None);
+            }
+        }
+    }
+
     /// Works from one list of the accounts on. Jobs that are running at its end are dropped, and stay in the store.
-    async fn pass(&self, store: &mut Store, goal: Option<&LedgerStatus>) -> Result<PassEnd> {
-        if store.state.next_index.is_none() {
-            mirror::list(&self.ledger, store).await?;
-        }
-        let mut status = self.ledger.status().await?;
-        if status.ledger != store.state.ledger || self.ledger.province != store.state.province {
-            return Err(mirror::other_ledger());
-        }
+    async fn pass(&self, store: &mut Store, task: Task, goal: Option<&LedgerStatus>) -> Result<PassEnd> {
+        let Some(mut status) = self.prepare(store, task).await? else { return Ok(PassEnd::OtherKeeper) };
         self.monitor.state.lock().ledger_status = Some(status.clone());
         survey::ensure_taken_over(self, store).await?;
 
@@ -180,6 +205,9 @@ impl Bridge {
                 () = sleep_until(next_second.min(Instant::now() + RETRY_INTERVAL).into()) => {}
             }
             status = self.latest_status(status)?;
+            if millis(status.since()) != store.state.changeover_ms {
+                return Ok(PassEnd::OtherKeeper);
+            }
             let now_ms = millis(status.now());
             let is_new_second = Instant::now() >= next_second;
 
@@ -207,12 +235,7 @@ impl Bridge {
 
             // The book may have calls for entries that a restore has lost, from another bridge or from before a crash.
             let is_restored = status.cluster != tables.state.cluster;
-            let has_other_keeper = status.is_outside() != tables.state.is_outside
-                && status.time > status.since() + CHANGEOVER_MARGIN;
-            if (is_restored || has_other_keeper)
-                && next_index.cast_signed() > status.index
-                && status.at > started
-            {
+            if is_restored && next_index.cast_signed() > status.index && status.at > started {
                 return Ok(PassEnd::MustList);
             }
 
@@ -230,7 +253,9 @@ impl Bridge {
             }
             schedule
                 .add_checks(&mut tables, if has_slow_checks { self.settings.checks_per_second } else { 0 })?;
-            if lag.is_small(next_index, &status) {
+            // A hand-back begins after this deadline. A later job would give back what it has taken.
+            let is_keeper_certain = task == Task::HandBack || status.now() < debit_deadline(&status);
+            if lag.is_small(next_index, &status) && is_keeper_certain {
                 for job in schedule.next_jobs(&tables, now_ms)? {
                     jobs.spawn(self.clone().run(job));
                 }
@@ -307,7 +332,7 @@ fn store_is_ahead() -> BridgeError {
         Exit::WrongState,
         message!("the store is from a cluster with higher log indexes than these nodes"),
     )
-    .next(message!("correct ledger.nodes; if they are right, see AHEAD_OF_LEDGER in docs/bridge.md"))
+    .next(message!("correct ledger.nodes; if they are right, see AHEAD_OF_LEDGER in docs/bridge-watch.md"))
 }
 
 /// True if every account is checked, and everything up to a moment of the ledger is booked or refused.

@@ -1,11 +1,12 @@
 //! Keeps the store's accounts equal to the ledger's: first by a list, and then by the feed.
 
-use super::account::{Application, Entry, LedgerAccount, Parting, millis};
-use super::store::{Due, FirstVersion, Lane, Record, Scan, Store, Tables, TakeOver};
+use super::account::{Application, Entry, LedgerAccount, Parting};
+use super::store::{Due, FirstVersion, Lane, Record, Scan, State, Store, Tables, TakeOver};
 use super::version::Position;
 use crate::call::{Action, DEBIT_PREFIX, fen, spent_by_other};
 use crate::error::{BridgeError, Exit, Result, unreadable};
-use crate::ledger::{Ledger, ledger_error, time_of};
+use crate::keeping::{AccountKeeping, have_come_back, may_have_credited, millis};
+use crate::ledger::{Ledger, LedgerStatus, ledger_error, time_of};
 use client::FeedPage;
 use client::v1::event::Kind;
 use client::v1::{BookAccount, FeedEvent, JoinUndone, OpenApplication, PersonEnrolled, PersonMoved};
@@ -22,17 +23,39 @@ pub fn other_ledger() -> BridgeError {
     )
 }
 
-/// Makes the store's accounts those of the ledger, whatever they were. Each will be checked against the book.
-pub async fn list(ledger: &Ledger, store: &mut Store) -> Result<()> {
-    let status = ledger.status().await?;
-    let state = &mut store.state;
-    let is_new = state.ledger.is_empty();
-    if !is_new && (state.ledger != status.ledger || state.province != ledger.province) {
-        return Err(other_ledger());
-    }
-    state.next_index = None;
+/// Fails if the store has the accounts of another ledger or province.
+pub fn check_ledger(ledger: &Ledger, status: &LedgerStatus, state: &State) -> Result<()> {
+    let is_other = state.ledger != status.ledger || state.province != ledger.province;
+    if is_other && !state.ledger.is_empty() { Err(other_ledger()) } else { Ok(()) }
+}
 
+/// True if the ledger has kept the accounts since the last list, and may have done more than to pay and refund.
+async fn needs_take_over(ledger: &Ledger, status: &LedgerStatus, state: &State) -> Result<bool> {
+    if state.ledger.is_empty() || !status.is_outside() {
+        return Ok(false);
+    }
+    if state.changeover_ms == 0 || state.changeover_ms == millis(status.since()) {
+        return Ok(!state.is_outside);
+    }
+    Ok(!have_come_back(ledger, status, state.changeover_ms).await?
+        || may_have_credited(ledger, status, state.unread_index).await?)
+}
+
+/// Makes the store's accounts those of the ledger, whatever they were. Each will be checked against the book.
+///
+/// Returns false, and changes nothing, if the accounts are not kept as wanted. A list has the time of the last entry, so
+/// it may be from before a changeover whose date has just passed.
+pub async fn list(ledger: &Ledger, store: &mut Store, wanted: Option<AccountKeeping>) -> Result<bool> {
+    let status = ledger.status().await?;
+    check_ledger(ledger, &status, &store.state)?;
+    let needs_take_over = needs_take_over(ledger, &status, &store.state).await?;
     let mut accounts = ledger.client.book_accounts(&ledger.province).await.map_err(ledger_error)?;
+    let is_outside = wanted.map(|keeping| keeping == AccountKeeping::Outside);
+    if is_outside.is_some_and(|wanted| status.is_outside() != wanted || accounts.is_outside() != wanted) {
+        return Ok(false);
+    }
+
+    store.state.next_index = None;
     let index = accounts.index();
     let time_ms = millis(status.now());
     let mut committed_at = Instant::now();
@@ -63,18 +86,24 @@ pub async fn list(ledger: &Ledger, store: &mut Store) -> Result<()> {
     }
 
     let state = &mut store.state;
-    if !is_new && !state.is_outside && accounts.is_outside() {
+    if needs_take_over {
+        tracing::warn!(
+            "the ledger has kept the accounts, and may have credited money: they need a take-over"
+        );
         state.take_over = TakeOver::Needed;
     }
     state.province.clone_from(&ledger.province);
+    state.changeover_ms = millis(status.since());
     state.ledger = status.ledger;
     state.cluster = status.cluster;
     state.is_outside = accounts.is_outside();
     state.next_index = Some(index + 1);
+    state.unread_index = index + 1;
     state.checked_person.clear();
     state.fast_rounds = 1;
     tracing::info!(index, with_money = state.counts.with_money, "the ledger's accounts are listed");
-    store.commit()
+    store.commit()?;
+    Ok(true)
 }
 
 /// A restore may have given a person's wrong numbers back, while the book has them for their true owners. So no account
@@ -151,6 +180,7 @@ pub fn apply(tables: &mut Tables<'_>, page: &FeedPage) -> Result<()> {
         }
     }
     tables.state.next_index = tables.state.next_index.map(|next| next.max(page.next));
+    tables.state.unread_index = tables.state.unread_index.max(page.next);
     Ok(())
 }
 

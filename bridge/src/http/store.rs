@@ -144,7 +144,7 @@ pub enum TakeOver {
     /// The store is new. The versions in the book will tell.
     #[default]
     Unknown,
-    /// The accounts have gone outside since the last list.
+    /// The ledger has kept the accounts, and may hold money that the book has, too.
     Needed,
     Done,
 }
@@ -172,6 +172,10 @@ pub struct State {
     pub counts: Counts,
     /// True if `take-over` has shown sums, and the service has not run since. Later, the same sum may be that of another account.
     pub has_just_shown: bool,
+    /// The time from which the accounts had the keeper of the last list. Earlier versions have left it zero.
+    pub changeover_ms: u64,
+    /// The last value of `next_index`, which stays while the accounts must be listed.
+    pub unread_index: u64,
 }
 
 /// The store, with its open transaction.

@@ -1,6 +1,7 @@
 //! Takes the accounts over from the ledger, and hands them back. Each command may be killed, and run again.
 
 use super::bridge::{Bridge, with_keep_alive};
+use super::comeback::{self, Comeback};
 use super::cursor::{Cursor, outside_since, partly_booked};
 use super::database::Connection;
 use super::follow::follow;
@@ -9,7 +10,10 @@ use super::plan::{Phase, missed_hand_back};
 use super::restore;
 use super::store::{self, Batch, Waiting};
 use crate::error::{BridgeError, Exit, Result};
-use crate::keeping::{AccountKeeping, MAX_CONCURRENT_RELEASES, TICK_INTERVAL, release, wait_for_keeping};
+use crate::keeping::{
+    AccountKeeping, MAX_CONCURRENT_RELEASES, TICK_INTERVAL, Task, ledger_keeps_accounts, release,
+    wait_for_keeping,
+};
 use crate::ledger::LedgerStatus;
 use crate::monitor::Progress;
 use crate::request::DEBIT_WINDOW;
@@ -63,7 +67,7 @@ async fn catch_up(bridge: &Bridge, index: i64, condition: impl Fn(&Progress) -> 
         let is_debited = progress.oldest_debit.is_none_or(|oldest| oldest > index);
         progress.next_index > index && is_debited && progress.has_tried_all && condition(progress)
     };
-    follow(bridge, TICK_INTERVAL, is_done).await
+    follow(bridge, TICK_INTERVAL, Task::Command, is_done).await
 }
 
 /// Freezes the quotas in force in the book, and debits what is available in the ledger.
@@ -74,7 +78,10 @@ pub async fn take_over(bridge: &Bridge, start: StartingPoint) -> Result<String> 
     let mut cursor = Cursor::lock(&mut database, &bridge.ledger.province).await?;
     // A running bridge may have moved the cursor since the status was read.
     status.index = with_keep_alive(&mut database, bridge.ledger.status()).await?.index;
-    if start == StartingPoint::Again && restore::can_correct(&cursor, &status) {
+    let comeback = comeback::follow(&bridge.ledger, &mut database, &mut cursor, &status).await?;
+    if comeback == Comeback::Corrected {
+        cursor.phase = Phase::Following;
+    } else if start == StartingPoint::Again && restore::can_correct(&cursor, &status) {
         restore::correct_again(&bridge.ledger, &mut database, &mut cursor, &status).await?;
     } else if start == StartingPoint::Again || matches!(cursor.phase, Phase::New | Phase::HandedBack) {
         import_accounts(bridge, &mut database, &mut cursor, &status, start).await?;
@@ -133,6 +140,16 @@ async fn import_accounts(
     Ok(())
 }
 
+/// Begins a transaction of a hand-back. Fails if the accounts are externally held again.
+async fn lock_for_hand_back(bridge: &Bridge, database: &mut Connection) -> Result<Cursor> {
+    let cursor = Cursor::lock(database, &bridge.ledger.province).await?;
+    if cursor.phase == Phase::PartlyBooked {
+        return Err(partly_booked());
+    }
+    Task::HandBack.may_book(&bridge.ledger, &with_keep_alive(database, bridge.ledger.status()).await?)?;
+    Ok(cursor)
+}
+
 /// Takes the frozen money out of the book, once the ledger keeps the accounts again. The ledger has it already.
 pub async fn hand_back(bridge: &Bridge) -> Result<String> {
     let province = &bridge.ledger.province;
@@ -150,15 +167,12 @@ pub async fn hand_back(bridge: &Bridge) -> Result<String> {
     let is_done = |progress: &Progress| {
         progress.next_index > status.index && progress.applications == 0 && progress.has_tried_all
     };
-    follow(bridge, TICK_INTERVAL, is_done).await?;
+    follow(bridge, TICK_INTERVAL, Task::HandBack, is_done).await?;
 
     let mut database = bridge.database().await?;
     let mut after = String::new();
     loop {
-        let mut cursor = Cursor::lock(&mut database, province).await?;
-        if cursor.phase == Phase::PartlyBooked {
-            return Err(partly_booked());
-        }
+        let mut cursor = lock_for_hand_back(bridge, &mut database).await?;
         let persons = store::persons(&mut database, HOLDERS_QUERY, &after).await?;
         let mut batch =
             Batch::load(&mut database, &[], &Vec::from_iter(persons.iter().map(String::as_str))).await?;
@@ -174,13 +188,10 @@ pub async fn hand_back(bridge: &Bridge) -> Result<String> {
         after.clone_from(last);
     }
     drop(database);
-    check_none_waiting(&follow(bridge, TICK_INTERVAL, is_done).await?)?;
+    check_none_waiting(&follow(bridge, TICK_INTERVAL, Task::HandBack, is_done).await?)?;
 
     let mut database = bridge.database().await?;
-    let mut cursor = Cursor::lock(&mut database, province).await?;
-    if cursor.phase == Phase::PartlyBooked {
-        return Err(partly_booked());
-    }
+    let mut cursor = lock_for_hand_back(bridge, &mut database).await?;
     // A restore of the ledger may have changed the accounts meanwhile.
     let has_holders = !store::persons(&mut database, HOLDERS_QUERY, "").await?.is_empty();
     if cursor.phase == Phase::Following || has_holders || Waiting::count(&mut database).await?.all() > 0 {
@@ -201,8 +212,7 @@ pub async fn leave(bridge: &Bridge) -> Result<String> {
     let status = with_keep_alive(&mut database, ledger.status()).await?;
     cursor.check_ledger(&status)?;
     if !status.is_outside() || cursor.phase == Phase::Inside {
-        return Err(BridgeError::new(Exit::WrongState, message!("the ledger keeps the accounts"))
-            .next("gongji-bridge hand-back"));
+        return Err(ledger_keeps_accounts(&ledger.province));
     }
     cursor.phase = Phase::Leaving;
     cursor.commit(&mut database).await?;

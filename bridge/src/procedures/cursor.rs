@@ -6,10 +6,10 @@
 use super::database::{Connection, Parameter, Row, no_tables};
 use super::plan::Phase;
 use crate::error::{BridgeError, Exit, Result, unreadable};
+use crate::keeping::millis;
 use crate::ledger::LedgerStatus;
 use crate::settings::Dialect;
 use i18n::message;
-use std::time::SystemTime;
 
 /// The version of the tables, and of `gongji_call`.
 pub const VERSION: i64 = 2;
@@ -37,7 +37,7 @@ pub struct Cursor {
 
 /// The time since which the accounts have their keeper, as the cursor stores it.
 pub fn outside_since(status: &LedgerStatus) -> i64 {
-    status.since().duration_since(SystemTime::UNIX_EPOCH).map_or(0, |time| time.as_millis() as i64)
+    millis(status.since()).cast_signed()
 }
 
 impl Cursor {

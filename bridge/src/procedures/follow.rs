@@ -8,7 +8,8 @@ use super::account::{Account, IdState, Obstacle, TAKE_OVER_PREFIX, Trouble};
 use super::agenda::Agenda;
 use super::bridge::Bridge;
 use super::calls::{self, Made, Outcome};
-use super::cursor::Cursor;
+use super::comeback::{self, Comeback};
+use super::cursor::{Cursor, outside_since};
 use super::database::Connection;
 use super::inbox::{Inbox, MAX_BATCH_EVENTS};
 use super::outbox::{self, EmptyAccount, Outbox};
@@ -16,6 +17,7 @@ use super::plan::{self, Context, Stage};
 use super::restore;
 use super::store::{self, Batch, Waiting};
 use crate::error::{Exit, Result};
+use crate::keeping::Task;
 use crate::ledger::{LedgerStatus, time_of};
 use crate::monitor::{Monitor, Progress, poll_ledger};
 use std::collections::HashSet;
@@ -35,6 +37,7 @@ const MAX_BACKOFF: Duration = Duration::from_secs(1);
 pub async fn follow(
     bridge: &Bridge,
     tick: Duration,
+    task: Task,
     is_done: impl Fn(&Progress) -> bool,
 ) -> Result<Progress> {
     let Bridge { ledger, monitor, .. } = bridge;
@@ -43,6 +46,7 @@ pub async fn follow(
     let mut follower = Follower {
         bridge,
         tick,
+        task,
         cluster: String::new(),
         outbox: Outbox::new(ledger, monitor),
         agenda: Agenda::default(),
@@ -57,7 +61,7 @@ pub async fn follow(
     loop {
         match follower.session(&is_done).await {
             Ok(SessionEnd::Done) => return Ok(follower.progress),
-            Ok(SessionEnd::OtherCluster) => {}
+            Ok(SessionEnd::LedgerChanged) => {}
             Err(error) if error.exit == Exit::Unreachable => {
                 monitor.record_error("ledger", &error.for_log().summary())
             }
@@ -75,13 +79,14 @@ pub async fn follow(
 
 enum SessionEnd {
     Done,
-    /// The nodes belong to another cluster than at the beginning of the session.
-    OtherCluster,
+    /// The cluster, or the keeper of the accounts, is not that of the beginning of the session.
+    LedgerChanged,
 }
 
 struct Follower<'a> {
     bridge: &'a Bridge,
     tick: Duration,
+    task: Task,
     /// The cluster of the session. It is empty before the first one.
     cluster: String,
     outbox: Outbox,
@@ -111,19 +116,43 @@ impl Follower<'_> {
         }
     }
 
-    /// Connects, and follows a restore if there was one. Returns the connection, the status and the next index.
+    /// Waits until the task may call the book.
+    async fn wait_for_keeper(&self, database: &mut Connection) -> Result<(Cursor, LedgerStatus)> {
+        let Bridge { ledger, monitor, .. } = self.bridge;
+        loop {
+            let cursor = Cursor::read(database, &ledger.province).await?;
+            monitor.state.lock().database_up |= self.failures == 0;
+            let status = ledger.status().await.inspect_err(|_| monitor.state.lock().database_up = true)?;
+            cursor.check_ledger(&status)?;
+            if self.task.may_book(ledger, &status)? {
+                monitor.record_recovery("keeping");
+                return Ok((cursor, status));
+            }
+            monitor.state.lock().database_up = true;
+            monitor.record_waiting();
+            sleep(self.tick).await;
+        }
+    }
+
+    /// Connects, and follows a restore or a return of the accounts. Returns the connection, the status and the next index.
     async fn connect(&mut self) -> Result<(Connection, LedgerStatus, i64)> {
         let Bridge { ledger, monitor, .. } = self.bridge;
         let mut database = self.bridge.database().await?;
-        let mut cursor = Cursor::read(&mut database, &ledger.province).await?;
-        monitor.state.lock().database_up |= self.failures == 0;
-        let status = ledger.status().await.inspect_err(|_| monitor.state.lock().database_up = true)?;
+        let (mut cursor, status) = self.wait_for_keeper(&mut database).await?;
         if self.cluster != status.cluster {
             // The answers of one cluster say nothing about another one.
             self.outbox = Outbox::new(ledger, monitor);
             self.cluster.clone_from(&status.cluster);
         }
-        cursor.check_ledger(&status)?;
+        if status.is_outside() && outside_since(&status) != cursor.outside_since {
+            cursor = Cursor::lock(&mut database, &ledger.province).await?;
+            cursor.check_ledger(&status)?;
+            if comeback::follow(ledger, &mut database, &mut cursor, &status).await? == Comeback::NeedsOperator
+            {
+                return Err(plan::missed_hand_back());
+            }
+            cursor.commit(&mut database).await?;
+        }
         if cursor.cluster != status.cluster {
             cursor = restore::follow(ledger, &mut database, &status).await?;
         }
@@ -135,11 +164,11 @@ impl Follower<'_> {
     /// Works on one connection to the database, and with one cluster, until the first error.
     async fn session(&mut self, is_done: &impl Fn(&Progress) -> bool) -> Result<SessionEnd> {
         let (database, status, next_index) = self.connect().await?;
-        match self.work(database, status, next_index, is_done).await {
-            // The feed of a restored ledger ends with an error. The next session follows the restore.
+        match self.work(database, &status, next_index, is_done).await {
+            // A restore and a return of the accounts end the feed with an error. The next session follows them.
             Err(error) if error.exit == Exit::WrongState => {
-                let has_moved = self.bridge.ledger.identify().await?.cluster != self.cluster;
-                if has_moved { Ok(SessionEnd::OtherCluster) } else { Err(error) }
+                let has_changed = has_changed(&status, &self.bridge.ledger.status().await?);
+                if has_changed { Ok(SessionEnd::LedgerChanged) } else { Err(error) }
             }
             end => end,
         }
@@ -148,7 +177,7 @@ impl Follower<'_> {
     async fn work(
         &mut self,
         mut database: Connection,
-        first_status: LedgerStatus,
+        first_status: &LedgerStatus,
         next_index: i64,
         is_done: &impl Fn(&Progress) -> bool,
     ) -> Result<SessionEnd> {
@@ -165,13 +194,13 @@ impl Follower<'_> {
                 if let Some(error) = &state.fatal {
                     return Err(error.clone());
                 }
-                state.ledger_status.as_ref().unwrap_or(&first_status).clone()
+                state.ledger_status.as_ref().unwrap_or(first_status).clone()
             };
             // The feed may have moved to a node of another cluster since the status was read.
-            if status.cluster != self.cluster
+            if has_changed(first_status, &status)
                 || (inbox.has_entries() && ledger.identify().await?.cluster != self.cluster)
             {
-                return Ok(SessionEnd::OtherCluster);
+                return Ok(SessionEnd::LedgerChanged);
             }
 
             self.outbox.collect();
@@ -362,6 +391,11 @@ impl Follower<'_> {
             .is_some_and(|since| is_settled || since.elapsed() >= self.bridge.server.timeout());
         Ok(())
     }
+}
+
+/// True if the cluster or the keeper of the accounts has changed between two moments.
+fn has_changed(earlier: &LedgerStatus, later: &LedgerStatus) -> bool {
+    earlier.cluster != later.cluster || earlier.since() != later.since()
 }
 
 /// Counts and logs what a transaction has done.

@@ -6,7 +6,7 @@
 //! * [`ids`] moves accounts as persons get and lose ids, and `confirm` is the command that lets a freed id be used again.
 //! * [`agenda`] knows whose calls are still to be made, and [`outbox`] sends what a committed transaction asks of the ledger.
 //! * [`changeover`] takes the accounts over and hands them back, and [`restore`] follows a restored ledger. Both use
-//!   [`listing`].
+//!   [`listing`]. `comeback` follows accounts that the ledger has kept for a while.
 //! * [`inspect`] has the commands that change nothing. [`schema`] and [`upgrade`] are the command `init`.
 //! * [`database`] is the connection.
 
@@ -15,6 +15,7 @@ pub mod agenda;
 pub mod bridge;
 pub mod calls;
 pub mod changeover;
+mod comeback;
 mod confirm;
 pub mod cursor;
 pub mod database;
@@ -35,6 +36,7 @@ mod words;
 use self::bridge::Bridge;
 use crate::arguments::Command;
 use crate::error::{BridgeError, Exit, Result};
+use crate::keeping::Task;
 use crate::service::{self, print};
 use crate::settings::{DatabaseSettings, Settings};
 use changeover::StartingPoint;
@@ -82,7 +84,7 @@ pub async fn execute(settings: Settings, server: DatabaseSettings, command: Comm
         Command::Run => {
             let bridge = Bridge::new(settings, server)?;
             service::start(&bridge.settings, &bridge.monitor).await?;
-            follow::follow(&bridge, service::TICK_INTERVAL, |_| false).await?;
+            follow::follow(&bridge, service::TICK_INTERVAL, Task::Service, |_| false).await?;
         }
         Command::Balances { out, view } => {
             inspect::balances(&settings, &server, view.as_deref(), &out, print).await?

@@ -51,9 +51,10 @@ words! {
     }
 }
 
-/// The error for accounts that are outside again, although they were never handed back.
+/// The error for accounts that are outside again without a hand-back, and that the bridge cannot correct by itself.
 pub fn missed_hand_back() -> BridgeError {
-    BridgeError::new(Exit::WrongState, message!("the accounts were inside for a while, without a hand-back"))
+    let what = message!("the ledger has kept the accounts without a hand-back, and may have credited money");
+    BridgeError::new(Exit::WrongState, what)
         .next(message!("see \"Recover\" in docs/bridge-procedures.md, then gongji-bridge take-over --again"))
 }
 
