@@ -12,6 +12,9 @@ pub const UNKNOWN_PERSON: &str = "00000000-0000-0000-0000-000000000000";
 /// The beginning of the references of the bridge's debits.
 pub const DEBIT_PREFIX: &str = "gongji:D:";
 
+/// The beginning of the reference with which `gongji load bindings` funds a quota that nobody has frozen.
+pub const IMPORT_PREFIX: &str = "opening/";
+
 /// The reference of the freeze for an application, in the book and in the ledger.
 pub fn funding_reference(application: &str) -> String {
     format!("gongji:A:{application}")

@@ -32,14 +32,19 @@ impl Either {
 
     /// Takes over donors who have 1000.00 each, all of which the ledger has held.
     pub async fn take_over(&self, nation: &Nation, donors: &[&String]) {
+        self.go_outside(nation, donors, 100_000).await;
+        self.expect("take-over", 0, "taken over").await;
+    }
+
+    /// Passes the changeover with donors who have 1000.00 each, of which the ledger holds some.
+    pub async fn go_outside(&self, nation: &Nation, donors: &[&String], held: i64) {
         for donor in donors {
             self.open(donor, 100_000).await;
             if let Either::Http(province) = self {
-                province.book.lock().account(donor).spent = -100_000;
+                province.book.lock().account(donor).spent = -held;
             }
         }
         nation.everybody.set_account_keeping(self.code(), true, 600).await;
-        self.expect("take-over", 0, "taken over").await;
     }
 
     /// Lets a bridge that is not running go on from a list of the ledger, instead of the feed.
@@ -52,6 +57,20 @@ impl Either {
         match self {
             Either::Http(province) => province.book.lock().open(person, balance),
             Either::Procedures(province) => province.open([person], balance).await,
+        }
+    }
+
+    pub async fn set_blocked(&self, person: &str, is_blocked: bool) {
+        match self {
+            Either::Http(province) if is_blocked => _ = province.book.lock().closed.insert(person.into()),
+            Either::Http(province) => _ = province.book.lock().closed.remove(person),
+            Either::Procedures(province) => {
+                province
+                    .sql(&format!(
+                        "UPDATE book_accounts SET blocked = {is_blocked} WHERE person = '{person}'"
+                    ))
+                    .await
+            }
         }
     }
 

@@ -16,6 +16,7 @@ mod http_chaos;
 mod http_check;
 mod http_speed;
 mod ids;
+mod imports;
 mod isolation;
 mod keeper;
 mod memory_book;

@@ -121,6 +121,22 @@ fn a_late_application_needs_no_freeze_and_one_that_others_fund_loses_its_own() {
     assert_eq!((plan.account("p").amount, plan.account("p").pending), (100, 0));
 }
 
+#[test]
+fn an_imported_quota_stays_uncovered_while_its_freeze_waits() {
+    let mut by_feed = Account { coverage: Coverage::Resuming, ..Account::default() };
+    by_feed.freeze_import(400, "9-0-0");
+    let mut by_list = Account::default();
+    by_list.take_over(5, ListedAccount { is_uncovered: true, ..listed(400, 0, 0) }, "gongji:T:5:0-1");
+    for mut account in [by_feed, by_list] {
+        account.calls[0].obstacle = Some(Obstacle::Trouble(Trouble::Locked));
+        account.update_coverage();
+        assert_eq!(account.coverage, Coverage::Stopped);
+        assert_eq!(take_calls(&mut account), [(Freeze, 400)]);
+        account.update_coverage();
+        assert_eq!(account.coverage.due(), Some(true));
+    }
+}
+
 /// An account whose first call the book has refused.
 fn refused(calls: &[(Action, i64)]) -> Account {
     let mut account = Account::default();

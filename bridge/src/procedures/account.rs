@@ -108,6 +108,9 @@ words! {
 /// The beginning of the references of a take-over.
 pub const TAKE_OVER_PREFIX: &str = "gongji:T";
 
+/// The beginning of the references that freeze imported quotas. As for an application, the book checks block and floor.
+const IMPORT_FREEZE_PREFIX: &str = "gongji:A:import:";
+
 /// A call that the book has not done yet.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Call {
@@ -127,7 +130,11 @@ impl Call {
 
     /// The application for which this call freezes. For all other calls, the ledger has done its part already.
     pub fn application(&self) -> Option<&str> {
-        self.reference.strip_prefix("gongji:A:")?.split(':').next()
+        self.reference.strip_prefix("gongji:A:").filter(|_| !self.is_for_import())?.split(':').next()
+    }
+
+    fn is_for_import(&self) -> bool {
+        self.reference.starts_with(IMPORT_FREEZE_PREFIX)
     }
 
     pub fn is_refused(&self) -> bool {
@@ -178,6 +185,12 @@ impl Account {
             let place = self.calls.partition_point(|call| call.application().is_none());
             self.calls.insert(place, Call::new(action, amount, reference));
         }
+    }
+
+    /// Freezes a quota that an event has imported. No quota of the account pays until the book has done that.
+    pub fn freeze_import(&mut self, amount: i64, event: &str) {
+        self.call(Action::Freeze, amount, &format!("{IMPORT_FREEZE_PREFIX}{event}"));
+        self.coverage = Coverage::new(false, self.coverage.is_covered_in_ledger());
     }
 
     fn frozen(&self) -> i64 {
@@ -258,6 +271,10 @@ impl Account {
         self.not_frozen = (listed.total - frozen).clamp(0, listed.available);
         self.debit_index = if listed.available > 0 { index } else { 0 };
         self.coverage = self.coverage.with_ledger(!listed.is_uncovered);
+        if listed.is_uncovered && self.calls.iter().any(|call| call.application().is_none()) {
+            // The mark may be that of an imported quota, whose freeze is among the calls.
+            self.coverage = Coverage::Stopped;
+        }
     }
 
     /// Books the difference to the ledger's amounts at an index: first what was spent, then what must be frozen.
@@ -346,6 +363,8 @@ impl Account {
         if first.action != Action::Freeze || !first.is_refused() {
             return;
         }
+        // Money that a quota has paid is owed, whatever the block and the floor say.
+        let is_checked = first.is_for_import() && later_calls.iter().all(|call| call.action != Action::Spend);
         let refused_amount = first.amount;
         let mut frozen = first.amount;
         let mut reducible = first.amount;
@@ -365,7 +384,8 @@ impl Account {
             reducible = reducible.min(frozen);
         }
         if first.amount < refused_amount {
-            first.reference = new_reference();
+            let prefix = if is_checked { IMPORT_FREEZE_PREFIX } else { "" };
+            first.reference = format!("{prefix}{}", new_reference());
         }
         self.calls.retain(|call| call.amount > 0);
     }

@@ -2,7 +2,7 @@
 
 use super::account::{Account, Call};
 use super::words::words;
-use crate::call::{Action, DEBIT_PREFIX, fen, funding_reference};
+use crate::call::{Action, DEBIT_PREFIX, IMPORT_PREFIX, fen, funding_reference};
 use crate::error::{BridgeError, Exit, Result, unreadable};
 use client::v1::event::Kind;
 use client::v1::{DeclineReason, FeedEvent, Posting, PostingKind};
@@ -121,6 +121,11 @@ pub fn kind(event: &FeedEvent) -> Option<&Kind> {
     event.event.as_ref()?.kind.as_ref()
 }
 
+/// True if an event funds a quota that nobody has frozen.
+fn is_import(event: &FeedEvent) -> bool {
+    matches!(kind(event), Some(Kind::QuotaFunded(funded)) if funded.reference.starts_with(IMPORT_PREFIX))
+}
+
 /// The application that an event ends.
 pub fn ended_application(event: &FeedEvent) -> Option<&str> {
     match kind(event)? {
@@ -226,7 +231,7 @@ impl Plan {
             if posting.area.starts_with(context.province) {
                 let reference = format!("gongji:P:{}:{line}", event.id);
                 if index <= context.taken_index {
-                    self.post_earlier(posting, &reference)?;
+                    self.post_earlier(event, posting, &reference)?;
                 } else {
                     self.post(event, posting, &reference, &mut context.phase)?;
                 }
@@ -281,7 +286,7 @@ impl Plan {
     }
 
     /// Books a posting from between the changeover and the take-over. The take-over has frozen what was left after it.
-    fn post_earlier(&mut self, posting: &Posting, reference: &str) -> Result<()> {
+    fn post_earlier(&mut self, event: &FeedEvent, posting: &Posting, reference: &str) -> Result<()> {
         if !posting.outside {
             return Ok(());
         }
@@ -298,6 +303,7 @@ impl Plan {
                 account.call(Action::Unfreeze, amount, &format!("{reference}:unfreeze"));
                 account.opening -= amount;
             }
+            PostingKind::Funded if is_import(event) => {}
             // The province has frozen this itself.
             PostingKind::Funded => account.call(Action::Unfreeze, amount, reference),
             PostingKind::Debited | PostingKind::Freed => {}
@@ -335,7 +341,12 @@ impl Plan {
 
         let account = self.account(&posting.person);
         match posting.kind() {
-            PostingKind::Funded => account.amount += amount,
+            PostingKind::Funded => {
+                account.amount += amount;
+                if is_import(event) {
+                    account.freeze_import(amount, &event.id);
+                }
+            }
             PostingKind::Spent | PostingKind::PaidOut | PostingKind::Sent => account.spend(amount, reference),
             PostingKind::GivenBack | PostingKind::Received | PostingKind::Credited => {
                 account.give_back(amount, reference)

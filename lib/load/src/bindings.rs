@@ -31,6 +31,9 @@ const KINSHIPS: &[(Kinship, &[&str])] = &[
     ),
 ];
 
+/// The beginning of the reference of a quota that the bridge must freeze.
+const UNFROZEN_PREFIX: &str = "opening/";
+
 /// A relation that exists in the province's book, with its unused quota.
 pub struct BindingRow {
     donor: Uuid,
@@ -83,6 +86,10 @@ impl ReadRow for BindingRow {
             && (wire::reference_from_proto("", &freeze).is_err() || !rows.is_intact("freeze"))
         {
             let expected = tr!("a text of 1 to 64 letters, digits and -_./: that is no identity number");
+            return Err(rows.invalid_cell_error("freeze", &expected));
+        }
+        if freeze.starts_with(UNFROZEN_PREFIX) {
+            let expected = tr!("a text that does not begin with {}", UNFROZEN_PREFIX);
             return Err(rows.invalid_cell_error("freeze", &expected));
         }
         Ok(BindingRow { donor, beneficiary, kinship, since, direct: direct.then_some(limits), quota, freeze })
@@ -237,7 +244,7 @@ impl BindingRow {
         }
         // Without a freeze, the reference follows from the relation, so that no quota is funded twice.
         let reference =
-            if self.freeze.is_empty() { format!("opening/{relation}") } else { self.freeze.clone() };
+            if self.freeze.is_empty() { format!("{UNFROZEN_PREFIX}{relation}") } else { self.freeze.clone() };
         Call::FundQuota(v1::FundQuota { relation, amount, reference, expiry: None, imported: true })
     }
 
