@@ -28,9 +28,9 @@ pub enum Command {
         #[arg(long)]
         example_book: bool,
     },
-    /// Check the settings, the certificates, the book and the nodes
+    /// Check the settings, the certificates, the book and the nodes; it passes only with --account and --pay-command
     Check {
-        /// Examine the four HTTP calls on this test account of the book, whose owner is not in the ledger
+        /// Examine the four calls on this test account of the book, whose owner is not in the ledger
         #[arg(long, value_name = "PERSON")]
         account: Option<String>,
         /// A shell command by which your own program pays 0.01 yuan from the test account
@@ -45,6 +45,9 @@ pub enum Command {
         /// A second test account, which is closed or blocked
         #[arg(long, value_name = "PERSON", requires = "account")]
         closed_account: Option<String>,
+        /// Confirm that no asynchronous standby ever replaces the database of a book with procedures
+        #[arg(long)]
+        no_failover: bool,
     },
     /// Freeze the quotas in force in the book, and debit what is available in the ledger
     TakeOver {

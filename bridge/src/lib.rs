@@ -7,11 +7,12 @@
 //!   needs the feature `databases`.
 //! * [`call`] has the four calls of a book, and [`request`] the requests to the ledger.
 //! * [`ledger`] is the connection to the nodes. [`monitor`] serves the metrics and the health checks.
-//! * [`arguments`] lists all commands.
+//! * [`arguments`] lists all commands. [`examination`] has what `check` does for either kind of book.
 
 pub mod arguments;
 pub mod call;
 pub mod error;
+pub mod examination;
 pub mod http;
 pub mod keeping;
 pub mod ledger;

@@ -58,7 +58,8 @@ fn the_check_names_what_is_wrong() {
         *province.book.lock() = MemoryBook::default();
         province.expect(&check, 2, "the book has no such account").await;
         province.book.lock().open(PERSON, 10_000);
-        province.expect(&["check"], 0, "calls: NOT EXAMINED").await;
+        province.expect(&["check"], 8, "calls: NOT EXAMINED").await;
+        province.expect(&["check", "--account", PERSON], 8, "your own payments are NOT EXAMINED").await;
         province.expect(&["check", "--account", PERSON, "--pay-command", "true"], 2, "pays nothing").await;
         province.expect(&check, 0, "the province's own payment does not take it").await;
         province.await_balance(PERSON, 9_999, 0).await;

@@ -26,6 +26,7 @@ mod names;
 mod nation;
 mod owners;
 mod plan;
+mod procedures_check;
 mod province;
 mod refunds;
 mod releases;

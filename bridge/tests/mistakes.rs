@@ -109,10 +109,10 @@ pub async fn are_found_by_the_check(nation: &Nation, province: &Province) {
     province.fails("check", 8, cure).await;
     database.script(cure).await.expect("changed");
 
-    assert!(province.succeeds("check").await.contains("with TLS"));
+    assert!(province.check_setup().await.contains("with TLS"));
     let secured = format!("ca_file = {authority}");
     province.set(&secured, "plain = true");
-    assert!(province.succeeds("check").await.contains("WITHOUT TLS"));
+    assert!(province.check_setup().await.contains("WITHOUT TLS"));
     province.set("plain = true", &secured);
 }
 

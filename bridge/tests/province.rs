@@ -166,6 +166,13 @@ impl Province {
         stderr
     }
 
+    /// Runs `check` without a test account, which must be all that it lacks. Returns what it has printed.
+    pub async fn check_setup(&self) -> String {
+        let output = self.finish("check --no-failover").await;
+        assert!(output.code == Some(8) && output.stdout.contains("calls: NOT EXAMINED"), "{output:?}");
+        output.stdout
+    }
+
     /// Starts a command of the bridge.
     pub fn spawn(&self, arguments: &str) -> Server {
         Server::start(self.command(arguments), &self.config.with_extension("log"), None).expect("it is built")

@@ -69,7 +69,7 @@ async fn continue_from_archive(nation: &Nation, province: &Province, version: &s
         // The example's view has a new column, too.
         province.succeeds("init --example-book").await;
     }
-    assert!(province.succeeds("check").await.contains("goes on at the cursor"));
+    assert!(province.check_setup().await.contains("goes on at the cursor"));
 
     let _bridge = province.run().await;
     province.await_balance(&persons.donor, 92_000, 37_000).await;

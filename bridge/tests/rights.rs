@@ -33,7 +33,7 @@ async fn assert_documented_rights_suffice(seed: u64, mut database: Database) {
     let family = families.iter().find(|family| family.donor_area.starts_with("32")).expect("a donor of 32");
     province.open([&family.donor], 10_000).await;
     nation.everybody.set_account_keeping("32", true, 600).await;
-    province.succeeds("check").await;
+    province.check_setup().await;
     province.succeeds("take-over").await;
     let _bridge = province.run().await;
     nation.everybody.pay(family, 700).await;

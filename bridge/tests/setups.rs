@@ -22,7 +22,7 @@ async fn assert_bridge_works(seed: u64, nation: &Nation, province: &Province) {
         families.iter().find(|family| family.donor_area.starts_with("32")).expect("one of each province");
     province.open([&family.donor], 10_000).await;
     nation.everybody.set_account_keeping("32", true, 600).await;
-    province.succeeds("check").await;
+    province.check_setup().await;
     province.succeeds("take-over").await;
     nation.everybody.pay(family, 700).await;
     let _bridge = province.run().await;

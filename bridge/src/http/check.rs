@@ -7,36 +7,20 @@ use super::bridge::Bridge;
 use super::version::Version;
 use crate::call::{Action, UNKNOWN_PERSON, reason_word};
 use crate::error::{BridgeError, Exit, Result};
+use crate::examination::{self, AMOUNT, MIN_BALANCE, TestAccount, unsuitable_account};
 use crate::ledger::{check_ledger, ledger_error};
 use crate::settings::{BookSettings, Settings};
+use client::RequestId;
 use client::v1::DeclineReason;
-use client::{RequestId, Yuan};
 use futures::future::join_all;
 use i18n::{Message, message, tr};
 use proto::amount::format_signed;
-use std::process::Stdio;
 
-/// The least balance of a test account, in fen.
-const MIN_BALANCE: i64 = 100;
-/// The amount of most calls, and the amount that is frozen while they are made. Both lose a fen on their way through
-/// a floating-point number of yuan.
-const AMOUNT: i64 = 29;
+/// The amount that is frozen while most calls are made. It loses a fen as a floating-point number of yuan.
 const FROZEN: i64 = 2 * AMOUNT;
 /// The number of calls that are made at the same time.
 const CONCURRENT_CALLS: usize = 8;
 const EXCEEDED: Decision = Decision::Refused(DeclineReason::BalanceExceeded);
-
-/// The account on which the calls are tried.
-#[derive(Clone, Debug)]
-pub struct TestAccount {
-    pub person: String,
-    /// A shell command by which the province's own program pays from the account.
-    pub pay_command: Option<String>,
-    pub floor: Option<Yuan>,
-    pub area: Option<u32>,
-    /// The owner of another test account, which is closed or blocked.
-    pub closed_account: Option<String>,
-}
 
 /// Tries everything that the bridge needs, and prints a line for each thing that works or is wrong.
 pub async fn check(
@@ -48,23 +32,23 @@ pub async fn check(
     print(tr!("settings: province {}", settings.province));
     let bridge = Bridge::new(settings, book)?;
     let mut faults = check_connection(&bridge, &print).await?;
-    match &account {
-        Some(account) => faults.extend(Examination::run(&bridge.book, account, &print).await?),
-        None => print(tr!("calls: NOT EXAMINED; name a test account with --account")),
+    if let Some(account) = &account {
+        faults.extend(Examination::run(&bridge.book, account, &print).await?);
     }
     if !faults.is_empty() {
         for fault in &faults {
             print(tr!("WRONG: {}", fault));
         }
         let what = message!("the book has {} faults", faults.len());
-        return Err(BridgeError::new(Exit::Differs, what)
-            .next(message!("docs/bridge.md has the rules, under \"The four calls\"")));
+        return Err(
+            BridgeError::new(Exit::Differs, what).next(message!("docs/bridge-calls.md has the rules"))
+        );
     }
 
     check_ledger(settings, &bridge.ledger, &print).await?;
     bridge.ledger.client.feed(None).next().await.map_err(ledger_error)?;
     print(tr!("feed: open"));
-    Ok(())
+    examination::conclude(account.as_ref(), &print)
 }
 
 /// Makes each call for a person without an account, and one without a certificate. Returns the faults.
@@ -113,12 +97,6 @@ struct Examination<'a> {
     findings: Vec<String>,
 }
 
-fn unsuitable_account(what: Message) -> BridgeError {
-    BridgeError::new(Exit::Usage, what).next(message!(
-        "name an account of the book with at least 1.00 yuan, whose owner is not in the ledger"
-    ))
-}
-
 impl<'a> Examination<'a> {
     async fn begin(book: &'a Book, person: &'a str) -> Result<Option<Examination<'a>>> {
         let Some(figures) = book.read(person).await? else { return Ok(None) };
@@ -149,10 +127,9 @@ impl<'a> Examination<'a> {
             result.and(restored)?;
             print(tr!("calls: each is booked once, in order, and a refusal changes nothing"));
             examination.findings.into_iter().for_each(print);
-            print(match account.pay_command {
-                Some(_) => tr!("frozen money: the province's own payment does not take it"),
-                None => tr!("frozen money: your own payments are NOT EXAMINED; name one with --pay-command"),
-            });
+            if account.pay_command.is_some() {
+                print(tr!("frozen money: the province's own payment does not take it"));
+            }
             print(tr!(
                 "no check can show: that confirmed calls survive a crash, and that a person's next account keeps `spent`"
             ));
@@ -390,9 +367,7 @@ impl<'a> Examination<'a> {
         let before = self.figures.clone();
         self.pay(command).await?;
         if self.figures.balance >= before.balance {
-            let what =
-                message!("--pay-command pays nothing from the test account, even while nothing is frozen");
-            return Err(BridgeError::new(Exit::Usage, what));
+            return Err(examination::pays_nothing());
         }
         if self.figures != (Figures { balance: self.figures.balance, ..before }) {
             self.fault(message!("the province's own payment changes frozen, spent or the version"));
@@ -400,13 +375,8 @@ impl<'a> Examination<'a> {
         Ok(())
     }
 
-    /// Runs the province's own payment. Its exit code does not count, because a refusal may be an error.
     async fn pay(&mut self, command: &str) -> Result<()> {
-        let mut shell = tokio::process::Command::new("sh");
-        shell.args(["-c", command]).stdin(Stdio::null()).stdout(Stdio::null());
-        shell.status().await.map_err(|error| {
-            BridgeError::new(Exit::InputOutput, message!("cannot run --pay-command")).because(error)
-        })?;
+        examination::pay(command).await?;
         self.read().await
     }
 }

@@ -31,11 +31,11 @@ pub mod version;
 
 use crate::arguments::Command;
 use crate::error::{BridgeError, Exit, Result};
+use crate::examination::TestAccount;
 use crate::service::{self, print};
 use crate::settings::{BookSettings, Settings};
 use adjustment::Balances;
 use bridge::Bridge;
-use check::TestAccount;
 use i18n::message;
 use store::Store;
 
@@ -48,13 +48,16 @@ fn only_with_procedures(what: &str, next: &str) -> BridgeError {
 pub async fn execute(settings: &Settings, book: &BookSettings, command: Command) -> Result<()> {
     let bridge = || Bridge::new(settings, book);
     match command {
-        Command::Init { .. } => return Err(only_with_procedures("init", "gongji-bridge check")),
+        Command::Init { .. } => return Err(only_with_procedures("init", "gongji-bridge check --help")),
         Command::Balances { .. } => return Err(only_with_procedures("balances", "gongji-bridge compare")),
         Command::ConfirmId { .. } => return Err(only_with_procedures("confirm-id", "gongji-bridge compare")),
         Command::TakeOver { booked_until: Some(_), .. } => {
             return Err(only_with_procedures("--booked-until", "gongji-bridge take-over"));
         }
-        Command::Check { account, pay_command, floor, area, closed_account } => {
+        Command::Check { no_failover: true, .. } => {
+            return Err(only_with_procedures("--no-failover", "gongji-bridge check --help"));
+        }
+        Command::Check { account, pay_command, floor, area, closed_account, .. } => {
             let account =
                 account.map(|person| TestAccount { person, pay_command, floor, area, closed_account });
             check::check(settings, book, account, print).await?;

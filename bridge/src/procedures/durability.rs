@@ -3,10 +3,17 @@
 use super::database::Connection;
 use crate::error::{BridgeError, Exit, Result};
 use crate::settings::Dialect;
-use i18n::{Message, message, tr};
+use i18n::{Message, message};
 use std::collections::BTreeMap;
 
-fn may_lose_freeze(next: Message) -> BridgeError {
+/// Whether a standby for which commits do not wait may replace the database. Only the operator knows that.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Failover {
+    Possible,
+    Never,
+}
+
+pub fn may_lose_freeze(next: Message) -> BridgeError {
     BridgeError::new(Exit::Differs, message!("the database may lose a committed freeze in a crash"))
         .next(next)
 }
@@ -15,27 +22,41 @@ fn demand(is_set: bool, setting: &str) -> Result<()> {
     if is_set { Ok(()) } else { Err(may_lose_freeze(message!("set {setting}", setting))) }
 }
 
-/// Fails if the database may forget a freeze. Prints a warning where that depends on how the database is used.
-pub async fn check(database: &mut Connection, print: &impl Fn(String)) -> Result<()> {
+/// Fails if the database may forget a freeze.
+pub async fn check(database: &mut Connection, failover: Failover) -> Result<()> {
     let has_lagging_standby = match database.dialect() {
         Dialect::Postgresql => check_postgresql(database).await?,
         Dialect::Mysql => check_mysql(database).await?,
     };
-    if has_lagging_standby {
-        print(tr!(
-            "WARNING: commits wait for no standby, so a standby that takes over may lack the last freezes"
-        ));
+    if has_lagging_standby && failover == Failover::Possible {
+        let what =
+            message!("commits wait for no standby, so a standby that takes over may lack the last freezes");
+        return Err(BridgeError::new(Exit::Differs, what).next(message!(
+            "make the replication synchronous; if no standby ever takes over, add --no-failover"
+        )));
     }
-    check_tables(database, print).await
+    check_tables(database).await
 }
 
-/// Fails if the commit of the open transaction would not wait for the disk. A procedure may have changed that.
+/// Fails if the commit of the open transaction would not put all its changes on the disk. A procedure may have changed
+/// the setting, and may reach a table through a view or a trigger.
 pub async fn check_transaction(database: &mut Connection) -> Result<()> {
     if database.dialect() == Dialect::Mysql {
         return Ok(());
     }
     let value = database.row("SELECT current_setting('synchronous_commit')", &[]).await?.text(0);
-    demand(value != "off", "synchronous_commit = on")
+    demand(value != "off", "synchronous_commit = on")?;
+    let sql = "SELECT relname::text FROM pg_locks JOIN pg_class ON pg_class.oid = relation \
+         WHERE pid = pg_backend_pid() AND mode = 'RowExclusiveLock' AND relpersistence = 'u' AND relkind = 'r'";
+    let unlogged = database.query(sql, &[]).await?.pop();
+    unlogged.map_or(Ok(()), |table| Err(unsafe_table(Dialect::Postgresql, &table.text(0))))
+}
+
+fn unsafe_table(dialect: Dialect, table: &str) -> BridgeError {
+    may_lose_freeze(match dialect {
+        Dialect::Postgresql => format!("ALTER TABLE {table} SET LOGGED").into(),
+        Dialect::Mysql => format!("ALTER TABLE {table} ENGINE = InnoDB").into(),
+    })
 }
 
 /// Returns true if there is a standby for which commits do not wait.
@@ -69,8 +90,8 @@ async fn check_mysql(database: &mut Connection) -> Result<bool> {
 }
 
 /// Looks for tables that a crash empties, or that have no transactions. Those of the bridge, and those that a routine
-/// names, are errors. Others may have nothing to do with the book.
-async fn check_tables(database: &mut Connection, print: &impl Fn(String)) -> Result<()> {
+/// names, are errors. The calls on the test account show whether the book uses any other.
+async fn check_tables(database: &mut Connection) -> Result<()> {
     let (tables, routines) = match database.dialect() {
         Dialect::Postgresql => (
             "SELECT relname::text FROM pg_class WHERE relpersistence = 'u' AND relkind = 'r' ORDER BY 1",
@@ -92,12 +113,8 @@ async fn check_tables(database: &mut Connection, print: &impl Fn(String)) -> Res
         .flat_map(|row| row.0[0].split(|letter: char| !letter.is_alphanumeric() && letter != '_'));
     for table in tables.iter().map(|row| row.text(0)) {
         if table.starts_with("gongji_") || words.clone().any(|word| word.eq_ignore_ascii_case(&table)) {
-            return Err(may_lose_freeze(match database.dialect() {
-                Dialect::Postgresql => format!("ALTER TABLE {table} SET LOGGED").into(),
-                Dialect::Mysql => format!("ALTER TABLE {table} ENGINE = InnoDB").into(),
-            }));
+            return Err(unsafe_table(database.dialect(), &table));
         }
-        print(tr!("WARNING: the table {table} is not safe in a crash, so the book must not use it", table));
     }
     Ok(())
 }

@@ -1,15 +1,17 @@
-//! The commands that change nothing: `check` and `balances`.
+//! The commands that book nothing for the ledger: `check` and `balances`.
 
 use super::account::{Obstacle, Trouble};
 use super::bridge::Bridge;
 use super::calls::{self, Answer, OnRefusal};
 use super::cursor::{Cursor, VERSION};
 use super::database::{Connection, Parameter};
+use super::durability::{self, Failover};
 use super::plan::Phase;
 use super::store::Waiting;
-use super::{durability, schema};
+use super::{examination, schema};
 use crate::call::{Action, UNKNOWN_PERSON};
 use crate::error::{BridgeError, Exit, Result, unreadable};
+use crate::examination::{TestAccount, conclude};
 use crate::ledger::{check_ledger, ledger_error};
 use crate::settings::{DatabaseSettings, Dialect, Settings};
 use i18n::{message, tr};
@@ -27,7 +29,13 @@ const BRIDGE_VIEW: &str = "gongji_balances";
 const SNAPSHOT_PAUSE: Duration = Duration::from_millis(50);
 
 /// Tries everything that the bridge needs, and prints a line for each thing that works.
-pub async fn check(settings: Settings, server: DatabaseSettings, print: impl Fn(String)) -> Result<()> {
+pub(super) async fn check(
+    settings: Settings,
+    server: DatabaseSettings,
+    account: Option<TestAccount>,
+    failover: Failover,
+    print: impl Fn(String),
+) -> Result<()> {
     print(tr!("settings: province {}", settings.province));
     let bridge = Bridge::new(settings, server)?;
 
@@ -38,11 +46,14 @@ pub async fn check(settings: Settings, server: DatabaseSettings, print: impl Fn(
     } else {
         tr!("database: {host}:{port}, with TLS", server.host, server.port())
     });
-    durability::check(&mut database, &print).await?;
+    durability::check(&mut database, failover).await?;
     let cursor = Cursor::read(&mut database, &bridge.ledger.province).await?;
     print(tr!("tables: {state}, at index {index}", cursor.phase.word(), cursor.as_of()));
     check_procedures(&mut database).await?;
     print(tr!("procedures: gongji_freeze, gongji_spend, gongji_give_back, gongji_unfreeze"));
+    if let Some(account) = &account {
+        examination::examine(&mut database, account, &print).await?;
+    }
 
     let status = check_ledger(&bridge.settings, &bridge.ledger, &print).await?;
     let client = &bridge.ledger.client;
@@ -57,7 +68,7 @@ pub async fn check(settings: Settings, server: DatabaseSettings, print: impl Fn(
         client.feed(Some(cursor.next_index.cast_unsigned())).next().await.map_err(ledger_error)?;
         print(tr!("feed: goes on at the cursor"));
     }
-    Ok(())
+    conclude(account.as_ref(), &print)
 }
 
 /// Calls each procedure for a person without an account, and rolls the call back. Each must refuse it.

@@ -7,7 +7,8 @@
 //! * [`agenda`] knows whose calls are still to be made, and [`outbox`] sends what a committed transaction asks of the ledger.
 //! * [`changeover`] takes the accounts over and hands them back, and [`restore`] follows a restored ledger. Both use
 //!   [`listing`]. `comeback` follows accounts that the ledger has kept for a while.
-//! * [`inspect`] has the commands that change nothing. [`schema`] and [`upgrade`] are the command `init`.
+//! * [`inspect`] has `check` and `balances`, and `examination` tries the procedures on a test account.
+//!   [`schema`] and [`upgrade`] are the command `init`.
 //! * [`database`] is the connection.
 
 pub mod account;
@@ -20,6 +21,7 @@ mod confirm;
 pub mod cursor;
 pub mod database;
 mod durability;
+mod examination;
 pub mod follow;
 pub mod ids;
 pub mod inbox;
@@ -36,11 +38,13 @@ mod words;
 use self::bridge::Bridge;
 use crate::arguments::Command;
 use crate::error::{BridgeError, Exit, Result};
+use crate::examination::TestAccount;
 use crate::keeping::Task;
 use crate::service::{self, print};
 use crate::settings::{DatabaseSettings, Settings};
 use changeover::StartingPoint;
 use database::Connection;
+use durability::Failover;
 use i18n::{message, tr};
 use std::time::Duration;
 
@@ -63,16 +67,23 @@ pub async fn execute(settings: Settings, server: DatabaseSettings, command: Comm
             upgrade::check_nodes(&settings, &mut database).await?;
             schema::create(&mut database, &settings.province.to_string(), example_book).await?;
             upgrade::fill_new_columns(&settings, &mut database).await?;
-            print(tr!("the tables are there; next: gongji-bridge check"));
+            print(tr!(
+                "the tables are there; next: gongji-bridge check --account PERSON --pay-command COMMAND"
+            ));
         }
         Command::Compare => return Err(only_by_http("compare", "gongji-bridge balances --help")),
-        Command::Check { account: Some(_), .. } => {
-            return Err(only_by_http("--account", "gongji-bridge check"));
+        Command::Check { area: Some(_), .. } => {
+            return Err(only_by_http("--area", "gongji-bridge check --help"));
         }
         Command::TakeOver { adjust_balances: true, .. } => {
             return Err(only_by_http("--adjust-balances", "gongji-bridge take-over"));
         }
-        Command::Check { .. } => inspect::check(settings, server, print).await?,
+        Command::Check { account, pay_command, floor, area, closed_account, no_failover } => {
+            let account =
+                account.map(|person| TestAccount { person, pay_command, floor, area, closed_account });
+            let failover = if no_failover { Failover::Never } else { Failover::Possible };
+            inspect::check(settings, server, account, failover, print).await?;
+        }
         Command::TakeOver { booked_until, again, .. } => {
             let start = match booked_until {
                 _ if again => StartingPoint::Again,

@@ -174,14 +174,21 @@ impl Site {
 
     /// Upgrades the bridge's tables, and then the view of the book.
     pub async fn upgrade_tables(&self, release: &Release) {
-        for arguments in [&["init"][..], &["check"], &["init", "--example-book"]] {
-            succeeds(self.bridge_command(release, arguments), "").await;
-        }
+        succeeds(self.bridge_command(release, &["init"]), "").await;
+        assert!(self.can_use_tables(release).await);
+        succeeds(self.bridge_command(release, &["init", "--example-book"]), "").await;
+    }
+
+    async fn can_use_tables(&self, release: &Release) -> bool {
+        finish(self.bridge_command(release, &["check"]), "")
+            .await
+            .stdout
+            .contains("feed: goes on at the cursor")
     }
 
     /// Checks that a bridge either can use the tables, or ends with this advice and without a change.
     pub async fn assert_uses_only_own_tables(&self, release: &Release, advice: &str) {
-        if finish(self.bridge_command(release, &["check"]), "").await.code == Some(0) {
+        if self.can_use_tables(release).await {
             return eprintln!("both bridges use the same tables");
         }
         let mut database = self.province.database.connect().await;

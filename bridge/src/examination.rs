@@ -1,0 +1,59 @@
+//! What `check` needs for either kind of book to examine it on a test account.
+
+use crate::error::{BridgeError, Exit, Result};
+use client::Yuan;
+use i18n::{Message, message, tr};
+use std::process::Stdio;
+
+/// The least balance of a test account above its floor, in fen.
+pub const MIN_BALANCE: i64 = 100;
+/// The amount of most calls. It loses a fen on its way through a floating-point number of yuan.
+pub const AMOUNT: i64 = 29;
+
+/// The account on which the calls are tried.
+#[derive(Clone, Debug)]
+pub struct TestAccount {
+    pub person: String,
+    /// A shell command by which the province's own program pays from the account.
+    pub pay_command: Option<String>,
+    pub floor: Option<Yuan>,
+    pub area: Option<u32>,
+    /// The owner of another test account, which is closed or blocked.
+    pub closed_account: Option<String>,
+}
+
+pub fn unsuitable_account(what: Message) -> BridgeError {
+    BridgeError::new(Exit::Usage, what).next(message!(
+        "name an account of the book with at least 1.00 yuan, whose owner is not in the ledger"
+    ))
+}
+
+/// Runs the province's own payment. Its exit code does not count, because a refusal may be an error.
+pub async fn pay(command: &str) -> Result<()> {
+    let mut shell = tokio::process::Command::new("sh");
+    shell.args(["-c", command]).stdin(Stdio::null()).stdout(Stdio::null());
+    shell.status().await.map(drop).map_err(|error| {
+        BridgeError::new(Exit::InputOutput, message!("cannot run --pay-command")).because(error)
+    })
+}
+
+/// The error for a payment that fails in any case, and so proves nothing.
+pub fn pays_nothing() -> BridgeError {
+    let what = message!("--pay-command pays nothing from the test account, even while nothing is frozen");
+    BridgeError::new(Exit::Usage, what)
+}
+
+/// Ends a check that has found no fault. Fails unless it has tried the province's own payment on frozen money.
+pub fn conclude(account: Option<&TestAccount>, print: &impl Fn(String)) -> Result<()> {
+    if account.is_some_and(|account| account.pay_command.is_some()) {
+        return Ok(());
+    }
+    if account.is_none() {
+        print(tr!("calls: NOT EXAMINED; name a test account with --account"));
+    }
+    print(tr!("frozen money: your own payments are NOT EXAMINED; name one with --pay-command"));
+    let what =
+        message!("nothing shows that your own payments leave frozen money alone, so it could be spent twice");
+    Err(BridgeError::new(Exit::Differs, what)
+        .next("gongji-bridge check --account PERSON --pay-command COMMAND"))
+}
