@@ -15,7 +15,7 @@ pub enum Exit {
     Usage = 2,
     /// No node answers.
     Unreachable = 5,
-    /// The certificate is not allowed to do this.
+    /// The certificate or the user is not allowed to do this.
     NotAllowed = 7,
     /// The command has left something for the operator.
     Differs = 8,

@@ -129,6 +129,21 @@ fn each_posting_has_its_call_and_a_lost_or_damaged_store_costs_nothing() {
 }
 
 #[test]
+#[ignore = "needs root"]
+fn root_leaves_no_store_that_the_service_cannot_open() {
+    run(async |seed| {
+        let (_nation, province, _) = gone_outside(seed, 1).await;
+        fs::create_dir(&province.store).expect("a folder");
+        std::os::unix::fs::chown(&province.store, Some(65_534), None).expect("root gives the folder away");
+        for command in [&["take-over", "--adjust-balances"][..], &["run"]] {
+            province.expect(command, 7, "sudo -u").await;
+        }
+        assert_eq!(fs::read_dir(&province.store).expect("the folder").count(), 0);
+        assert!(province.book.lock().journal.is_empty());
+    });
+}
+
+#[test]
 fn compare_names_an_account_that_was_booked_from_higher_indexes() {
     run(async |seed| {
         let (_nation, province, families) = taken_over(seed, 1).await;

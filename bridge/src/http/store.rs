@@ -9,6 +9,7 @@ use super::version::Position;
 use crate::error::{BridgeError, Exit, Result};
 use i18n::message;
 use redb::{Database, DatabaseError, ReadableTable, StorageError, Table, TableDefinition, WriteTransaction};
+use runtime::require_owner;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -237,12 +238,16 @@ fn open_database(path: &Path) -> std::result::Result<Database, DatabaseError> {
 impl Store {
     /// Opens the store in a folder, or creates it.
     pub fn open(folder: &Path) -> Result<Store> {
+        let path = folder.join(FILE);
+        for place in [folder, &path] {
+            require_owner(place)
+                .map_err(|error| BridgeError::new(Exit::NotAllowed, error.summary()).next(error.next))?;
+        }
         DirBuilder::new().recursive(true).mode(0o700).create(folder).map_err(|error| {
             BridgeError::new(Exit::Usage, message!("cannot write {}", folder.display()))
                 .because(error)
                 .next(message!("correct book.store"))
         })?;
-        let path = folder.join(FILE);
         // redb may panic at a damaged page.
         match catch_unwind(|| open_database(&path)) {
             Ok(Ok(database)) => match Store::begin(database, Some(&path)) {
