@@ -22,7 +22,7 @@ const QUOTA: u64 = 40_000;
 const OWN: i64 = 50_000;
 
 /// A province with donors whose accounts have just gone outside.
-async fn gone_outside(seed: u64, donors: usize) -> (Nation, MemoryProvince, Vec<Family>) {
+pub async fn gone_outside(seed: u64, donors: usize) -> (Nation, MemoryProvince, Vec<Family>) {
     let nation = Nation::start(1).await;
     let province = MemoryProvince::start(&nation, Duration::ZERO).await;
     let mut families = nation.families(seed, 2 * donors, HELD, QUOTA).await;

@@ -4,6 +4,7 @@
 //! and a bridge together, and [`example`] runs the book in Java. [`either`] has a province with either kind of book.
 //! The other modules are the tests.
 
+mod advice;
 mod booking;
 mod changeover;
 mod crashes;
