@@ -82,7 +82,7 @@ impl Certificate {
             Ok(_) => None,
             Err(refused) => Some(format!("certificate is no longer accepted: {refused}")),
         };
-        let unused = self.keyring.trouble();
+        let unused = self.keyring.troubles().into_iter();
         let unused = unused.map(|error| format!("a certificate file is ignored: {error}"));
         expiry
             .into_iter()

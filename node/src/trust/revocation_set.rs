@@ -3,15 +3,18 @@
 //! Each revocation is held in a list that its authority has signed, so that no node can invent one. A list is added if it
 //! revokes something new, and dropped once other lists revoke all that it does. Its date and number do not matter.
 //!
+//! A hold (`certificateHold`) is no revocation: it lasts until a later list of the same issuer lacks it. So the newest list of an
+//! issuer is also added if it has holds or ends some, and it is never dropped.
+//!
 //! The key of an intermediate authority arrives only with a client's certificate, so its lists cannot be verified here.
 //! Two of them are kept for each revocation, in case one is damaged. They cannot take the room of verified lists.
 
-use client::trust::{Authorities, is_revocation_list};
+use client::trust::{Authorities, ListSignature};
 use std::collections::{BTreeSet, HashMap};
 use x509_parser::oid_registry::{
     OID_X509_EXT_AUTHORITY_KEY_IDENTIFIER, OID_X509_EXT_ISSUER_DISTRIBUTION_POINT,
 };
-use x509_parser::prelude::{CertificateRevocationList, FromDer, X509Certificate};
+use x509_parser::prelude::{CertificateRevocationList, FromDer, ReasonCode, X509Certificate};
 
 /// The maximum number of lists that are read from another node, or from the ledger.
 const MAX_LISTS: usize = 1_024;
@@ -36,35 +39,52 @@ type Revocation = [u8; 32];
 pub(super) struct List {
     der: Vec<u8>,
     pub signature: Signature,
+    /// The issuer's name, for messages.
+    pub issuer_name: String,
+    /// The issuer's name and key, and the part of its certificates that the list covers.
+    scope: Vec<u8>,
+    /// The time of issue, in seconds since 1970.
+    issued: i64,
     revocations: BTreeSet<Revocation>,
+    has_holds: bool,
 }
 
 impl List {
     /// Reads a list in DER. None unless the check of certificates can use it.
     pub fn read(der: &[u8], authorities: &Authorities) -> Option<List> {
-        let (_, list) = CertificateRevocationList::from_der(der).ok().filter(|_| is_revocation_list(der))?;
-        let trusted =
-            authorities.certificates().iter().filter_map(|der| Some(X509Certificate::from_der(der).ok()?.1));
-        let named: Vec<_> = trusted.filter(|authority| authority.subject() == list.issuer()).collect();
-        let signer = named.iter().find(|authority| list.verify_signature(authority.public_key()).is_ok());
-        let signature = match signer {
-            Some(_) => Signature::Verified,
-            None if named.is_empty() => Signature::UnknownIssuer,
-            None => Signature::Wrong,
+        let trusted = authorities.certificates();
+        let (signature, signer) = match ListSignature::of(der, trusted).ok()? {
+            ListSignature::By(signer) => {
+                (Signature::Verified, Some(X509Certificate::from_der(&trusted[signer]).ok()?.1))
+            }
+            ListSignature::UnknownIssuer => (Signature::UnknownIssuer, None),
+            ListSignature::Wrong => (Signature::Wrong, None),
         };
 
+        let (_, list) = CertificateRevocationList::from_der(der).ok()?;
         let extension = |id| list.extensions().iter().find(|found| found.oid == id).map(|found| found.value);
-        let issuer = ledger::codec::encode(&(
+        let scope = ledger::codec::encode(&(
             list.issuer().as_raw(),
-            signer.map(|signer| signer.public_key().raw),
+            signer.as_ref().map(|signer| signer.public_key().raw),
             extension(OID_X509_EXT_AUTHORITY_KEY_IDENTIFIER),
             extension(OID_X509_EXT_ISSUER_DISTRIBUTION_POINT),
         ));
-        let revocations = list.iter_revoked_certificates().map(|revoked| {
+        let (holds, revoked): (Vec<_>, Vec<_>) = list
+            .iter_revoked_certificates()
+            .partition(|entry| matches!(entry.reason_code(), Some((_, ReasonCode::CertificateHold))));
+        let revocations = revoked.into_iter().map(|revoked| {
             let time = revoked.revocation_date.timestamp().to_be_bytes();
-            blake3::hash(&[&issuer[..], &time, revoked.raw_serial()].concat()).into()
+            blake3::hash(&[&scope[..], &time, revoked.raw_serial()].concat()).into()
         });
-        Some(List { der: der.to_vec(), signature, revocations: revocations.collect() })
+        Some(List {
+            der: der.to_vec(),
+            signature,
+            issuer_name: list.issuer().to_string(),
+            issued: list.last_update().timestamp(),
+            revocations: revocations.collect(),
+            has_holds: !holds.is_empty(),
+            scope,
+        })
     }
 
     /// The number of lists of its kind that are kept for one revocation.
@@ -91,13 +111,15 @@ impl RevocationSet {
 
     /// Adds the revocations of a list. Returns true if the set has changed.
     pub fn add(&mut self, list: List) -> bool {
-        let is_new = !self.has_copies(&list, list.wanted_copies()) && self.lists().all(|der| der != list.der);
-        if !is_new || !self.has_room_for(&list) {
+        let is_new = !self.has_copies(&list, list.wanted_copies()) || self.changes_holds(&list);
+        if !is_new || self.lists().any(|der| der == list.der) || !self.has_room_for(&list) {
             return false;
         }
         self.push(list);
-        while let Some(redundant) =
-            self.lists.iter().position(|list| self.has_copies(list, list.wanted_copies() + 1))
+        while let Some(redundant) = self
+            .lists
+            .iter()
+            .position(|list| self.has_copies(list, list.wanted_copies() + 1) && self.is_superseded(list))
         {
             for revocation in self.lists.remove(redundant).revocations {
                 self.copies.entry(revocation).and_modify(|count| *count -= 1);
@@ -106,9 +128,9 @@ impl RevocationSet {
         true
     }
 
-    /// True if the set has all revocations of a list.
+    /// True if the set has all that a list would change.
     pub fn contains(&self, list: &List) -> bool {
-        self.has_copies(list, 1)
+        self.lists().any(|der| der == list.der) || (self.has_copies(list, 1) && !self.changes_holds(list))
     }
 
     /// The lists in DER.
@@ -126,6 +148,25 @@ impl RevocationSet {
             *self.copies.entry(*revocation).or_default() += 1;
         }
         self.lists.push(list);
+    }
+
+    /// The other lists with the same scope.
+    fn siblings(&self, list: &List) -> impl Iterator<Item = &List> {
+        self.lists.iter().filter(|other| other.scope == list.scope && other.der != list.der)
+    }
+
+    /// True if other lists decide the holds in the place of this one.
+    fn is_superseded(&self, list: &List) -> bool {
+        let supersedes =
+            |other: &&List| other.issued > list.issued || (other.issued == list.issued && !list.has_holds);
+        self.siblings(list).filter(supersedes).count() >= list.wanted_copies()
+    }
+
+    /// True if a list has holds that count, or may lift some.
+    fn changes_holds(&self, list: &List) -> bool {
+        let is_lifted =
+            |other: &List| other.has_holds && other.issued < list.issued && !self.is_superseded(other);
+        !self.is_superseded(list) && (list.has_holds || self.siblings(list).any(is_lifted))
     }
 
     fn has_copies(&self, list: &List, count: usize) -> bool {
@@ -171,18 +212,23 @@ mod tests {
 
         /// A list with the serial numbers that are bits of `serials`.
         fn list(&self, serials: u64) -> Vec<u8> {
+            self.list_on(0, serials, 0)
+        }
+
+        /// The same from a day after 1970, which also suspends the serial numbers in `held`.
+        fn list_on(&self, day: u32, serials: u64, held: u64) -> Vec<u8> {
             let read = |name| std::fs::read_to_string(self.0.path().join(name)).expect("a file");
             let key = rcgen::KeyPair::from_pem(&read("ca.key")).expect("a key");
             let issuer = rcgen::Issuer::from_ca_cert_pem(&read("ca.crt"), key).expect("an authority");
-            let revoked = (0..8).map(|bit| 1_u64 << bit).filter(|serial| serials & serial != 0);
+            let revoked = (0..8).map(|bit| 1_u64 << bit).filter(|serial| (serials | held) & serial != 0);
             let revoked = revoked.map(|serial| rcgen::RevokedCertParams {
                 serial_number: serial.into(),
                 revocation_time: SystemTime::UNIX_EPOCH.into(),
-                reason_code: None,
+                reason_code: (held & serial != 0).then_some(rcgen::RevocationReason::CertificateHold),
                 invalidity_date: None,
             });
             let list = rcgen::CertificateRevocationListParams {
-                this_update: host::clock::time_of_day().into(),
+                this_update: (SystemTime::UNIX_EPOCH + day * DAY).into(),
                 next_update: (host::clock::time_of_day() + DAY).into(),
                 crl_number: 1.into(),
                 issuing_distribution_point: None,
@@ -218,6 +264,24 @@ mod tests {
                 let expected = serials_in(given.into_iter().filter(is_intact));
                 assert_eq!(serials_in(set.lists().filter(is_intact)), expected, "order {order}");
             }
+        }
+    }
+
+    #[test]
+    fn the_list_that_lifts_a_hold_is_kept_in_any_order_and_the_next_one_is_not_needed() {
+        let issuer = Issuer::new();
+        let trusted = Authorities::open(issuer.0.path()).expect("trusted");
+        let read = |der: &[u8]| List::read(der, &trusted).expect("a list");
+        // The first list stays needed for a revocation that the second one lacks.
+        let holding = issuer.list_on(1, 1 | 2, 4);
+        let lifting = issuer.list_on(2, 1, 0);
+        for order in [[&holding, &lifting], [&lifting, &holding]] {
+            let mut set = RevocationSet::default();
+            assert!(order.iter().all(|der| set.add(read(der))));
+            assert!(set.lists().any(|der| der == lifting));
+            assert!(!set.add(read(&issuer.list_on(0, 0, 8))), "an older hold is over");
+            assert!(!set.add(read(&issuer.list_on(3, 1, 0))));
+            assert!(set.add(read(&issuer.list_on(4, 1, 4))), "a new hold counts");
         }
     }
 

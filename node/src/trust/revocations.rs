@@ -1,6 +1,6 @@
 //! The revocations that a node knows: those from its own folder, from other nodes, and from the ledger.
 //!
-//! Each source only adds to them. The node keeps them in its data directory, so they count from its next start on.
+//! Each source only adds to them, but a later list of an authority lifts its holds. The node keeps them in its data directory, so they count from its next start on.
 //! The other nodes compare digests with it every two seconds, and learn then that it has other lists.
 
 use super::revocation_set::{List, RevocationSet, Signature, split_lists};
@@ -11,7 +11,7 @@ use host::NodeId;
 use host::fault::Fault;
 use parking_lot::Mutex;
 use state::files;
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -39,7 +39,7 @@ struct Known {
     /// The lists in DER, one after the other.
     lists: Bytes,
     hash: Bytes,
-    warnings: Vec<String>,
+    warnings: BTreeSet<String>,
 }
 
 #[derive(Debug)]
@@ -73,7 +73,7 @@ impl Revocations {
     }
 
     pub(super) fn warnings(&self) -> Vec<String> {
-        self.known.lock().warnings.clone()
+        self.known.lock().warnings.iter().cloned().collect()
     }
 
     /// True if another node should be asked for its lists, which have this hash. It is asked once for each hash.
@@ -104,13 +104,16 @@ impl Revocations {
         split_lists(lists).filter_map(read).for_each(|list| has_grown |= add(list));
 
         let lists = Bytes::from(set.concatenated());
-        let left_out = own().find(|list| !set.contains(list)).map(|list| match list.signature {
-            Signature::Wrong => "a revocation list has a wrong signature, and revokes nothing: copy it again",
-            _ => "there are too many revocation lists to pass them on: copy each one to every node",
+        let left_out = own().filter(|list| !set.contains(list)).map(|list| match list.signature {
+            Signature::Wrong => format!(
+                "a revocation list of {} has a wrong signature, and revokes nothing: copy it again",
+                list.issuer_name
+            ),
+            _ => "there are too many revocation lists to pass them on: copy each one to every node".into(),
         });
         let too_long = (lists.len() > MAX_RECORDED_BYTES)
             .then_some("the revocation lists exceed 1 MiB, so backups lack them: keep copies");
-        let warnings = left_out.into_iter().chain(too_long).map(String::from).collect();
+        let warnings = left_out.chain(too_long.map(String::from)).collect();
         *self.known.lock() = Known { hash: Bytes::copy_from_slice(&sha256(&lists)), lists, warnings };
         self.keyring.pin_lists(set.lists());
         store(set.lists(), &self.folder)?;

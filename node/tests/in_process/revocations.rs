@@ -1,4 +1,4 @@
-//! Nothing lifts a revocation: no older list, no unreadable one, no new leader and no restore.
+//! Nothing lifts a revocation: no older list, no unreadable one, no new leader and no restore. A later list lifts a hold.
 
 use crate::nation::{NODE, Nation, name, try_handshake};
 use crate::single_node::member;
@@ -12,7 +12,8 @@ use proto::v1 as pb;
 use proto::v1::cluster_client::ClusterClient;
 use std::fs;
 use std::path::Path;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
+use x509_parser::pem::parse_x509_pem;
 
 const OTHER: u64 = 41_000_001;
 
@@ -111,6 +112,86 @@ async fn a_new_node_refuses_a_revoked_certificate_before_it_is_a_member() {
     assert!(info.is_err() && is_revoked(&stolen, &new).await, "{info:?}");
     assert!(leader.state().reader().expect("a ledger").areas.is_empty(), "{sent:?}");
     stop(vec![new, leader]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_list_with_sm2_reaches_all_nodes_and_the_status_names_each_one_with_sha_1() {
+    let nation = Nation::new();
+    let settings = vec![nation.settings(), nation.settings_of(OTHER, "other")];
+    let holder = nation.certificate("holder", &["gateway/32"]);
+    let put = |path: &str, text: &str| fs::write(nation.path(path), text).expect("written");
+    put("holder/own.crt", include_str!("lists/sm2-holder.crt"));
+    put("holder/own.key", include_str!("lists/holder.key"));
+    for file in ["node/32.crt", "other/32.crt"] {
+        put(file, include_str!("lists/sm2.crt"));
+    }
+    let nodes = nation.formed_of(settings).await;
+    for node in &nodes {
+        wait_for("it is valid", async || try_handshake(&holder, node.api_address()).await.ok()).await;
+    }
+    put("node/32.crl", include_str!("lists/sm2.crl"));
+    wait_until_revoked(&holder, &nodes).await;
+
+    let files = ["41.crl", "44.crl"];
+    files.iter().for_each(|file| put(&format!("node/{file}"), include_str!("lists/sha1.crl")));
+    let refused = Keyring::open(nation.path("node")).expect_err("no client takes such a list");
+    assert!(refused.to_string().contains("SHA-1"), "{refused}");
+    let operator = nation.client(&nodes[0], &["operator"]);
+    wait_for("the status names both files", async || {
+        let trouble = status_of(&operator).await.trouble;
+        let is_named = |file: &&str| trouble.contains(&format!("{file}: its signature has an algorithm"));
+        (files.iter().all(is_named) && !trouble.contains("wrong signature")).then_some(())
+    })
+    .await;
+    stop(nodes).await;
+}
+
+/// A list in the name of the nation's authority, from a day after 1970 and by a key, which suspends the holders in some folders.
+fn list_of_holds(nation: &Nation, key: &str, day: u32, holders: &[&Path]) -> String {
+    let read = |path| fs::read_to_string(nation.path(path)).expect("a file");
+    let key = rcgen::KeyPair::from_pem(&read(key)).expect("a key");
+    let issuer = rcgen::Issuer::from_ca_cert_pem(&read("ca/ca.crt"), key).expect("an authority");
+    let hold = |holder: &&Path| {
+        let (_, pem) = parse_x509_pem(&fs::read(holder.join("own.crt")).expect("a file")).expect("PEM");
+        rcgen::RevokedCertParams {
+            serial_number: pem.parse_x509().expect("a certificate").raw_serial().to_vec().into(),
+            revocation_time: SystemTime::UNIX_EPOCH.into(),
+            reason_code: Some(rcgen::RevocationReason::CertificateHold),
+            invalidity_date: None,
+        }
+    };
+    let list = rcgen::CertificateRevocationListParams {
+        this_update: (SystemTime::UNIX_EPOCH + day * DAY).into(),
+        next_update: from_now(DAY).end.into(),
+        crl_number: u64::from(day).into(),
+        issuing_distribution_point: None,
+        revoked_certs: holders.iter().map(hold).collect(),
+        key_identifier_method: rcgen::KeyIdMethod::Sha256,
+    };
+    list.signed_by(&issuer).and_then(|list| list.pem()).expect("a list")
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn only_a_later_list_of_its_authority_lifts_a_hold_and_does_so_at_all_nodes() {
+    let nation = Nation::new();
+    let nodes = nation.formed_of(vec![nation.settings(), nation.settings_of(OTHER, "other")]).await;
+    let mislaid = nation.certificate("mislaid", &["province/41"]);
+    let put = |path: &str, list: String| fs::write(nation.path(path), list).expect("written");
+    put("node/held.crl", list_of_holds(&nation, "ca/ca.key", 2, &[&mislaid]));
+    wait_until_revoked(&mislaid, &nodes).await;
+
+    put("node/older.crl", list_of_holds(&nation, "ca/ca.key", 1, &[]));
+    put("node/forged.crl", list_of_holds(&nation, "mislaid/own.key", 3, &[]));
+    let keys = Keyring::open(nation.path("node")).expect("a keyring").keys();
+    let holder = Keyring::open(&mislaid).expect("a keyring").keys();
+    assert!(keys.authorities().own(holder.pairs().next().expect("a certificate")).is_err());
+
+    // The first node keeps the file with the hold.
+    put("other/ca.crl", list_of_holds(&nation, "ca/ca.key", 3, &[]));
+    for node in &nodes {
+        wait_for("the hold is lifted", async || try_handshake(&mislaid, node.api_address()).await.ok()).await;
+    }
+    stop(nodes).await;
 }
 
 /// An authority in the folder `issuing`, whose certificate the nation has signed.

@@ -1,6 +1,7 @@
 //! Certificate authorities, and the names for which they may issue certificates.
 
 use super::Name;
+use super::lists::{issued_at, lists_in};
 use rustls::pki_types::pem::{self, PemObject};
 use rustls::pki_types::{CertificateDer, CertificateRevocationListDer, TrustAnchor, UnixTime};
 use rustls::{CertificateError, DistinguishedName, OtherError};
@@ -9,7 +10,7 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 use webpki::{
     CertRevocationList, EndEntityCert, ExpirationPolicy, KeyUsage, OwnedCertRevocationList,
-    RevocationOptionsBuilder, UnknownStatusPolicy, VerifiedPath, anchor_from_trusted_cert,
+    RevocationOptionsBuilder, RevocationReason, UnknownStatusPolicy, VerifiedPath, anchor_from_trusted_cert,
 };
 
 /// The authorities that a program trusts, and the certificates that they have revoked.
@@ -252,10 +253,12 @@ impl Authorities {
         let issuers =
             intermediates.iter().filter_map(|der| Some(EndEntityCert::try_from(der).ok()?.serial().to_vec()));
         let serials: Vec<Vec<u8>> = issuers.chain([end_entity.serial().to_vec()]).collect();
-        let has_serial = |list: &&CertRevocationList<'_>| {
-            serials.iter().any(|serial| !matches!(list.find_serial(serial), Ok(None)))
+        let is_lifted = |position| {
+            self.lifting_lists(position, &serials)
+                .any(|later| verify(issuer, anchors, &intermediates, now, Some(later)).is_ok())
         };
-        if self.revoked.iter().filter(has_serial).any(is_revoked) {
+        let mut naming = self.revoked.iter().enumerate().filter(|(_, list)| names_any(list, &serials));
+        if naming.any(|(position, list)| is_revoked(list) && !is_lifted(position)) {
             return Err(self.refusal(&webpki::Error::CertRevoked, &end_entity));
         }
 
@@ -275,6 +278,25 @@ impl Authorities {
         }
         let serial = hex::encode(end_entity.serial());
         Ok(Holder { names, serial, until: SystemTime::UNIX_EPOCH + Duration::from_secs(until) })
+    }
+
+    /// If the list at a position has only suspended some certificates (`certificateHold`), the later lists of its issuer that
+    /// lack them. The caller must verify these lists.
+    fn lifting_lists(
+        &self,
+        position: usize,
+        serials: &[Vec<u8>],
+    ) -> impl Iterator<Item = &CertRevocationList<'static>> {
+        let list = &self.revoked[position];
+        let mut entries = serials.iter().filter_map(|serial| list.find_serial(serial).ok()?);
+        let is_hold = entries.all(|entry| entry.reason_code == Some(RevocationReason::CertificateHold));
+        let held_at = issued_at(&self.lists[position]).ok().filter(|_| is_hold);
+        self.revoked.iter().zip(&self.lists).filter_map(move |(other, der)| {
+            let is_later = held_at? < issued_at(der).ok()?;
+            let has_same_scope = other.issuer() == list.issuer()
+                && other.issuing_distribution_point() == list.issuing_distribution_point();
+            (is_later && has_same_scope && !names_any(other, serials)).then_some(other)
+        })
     }
 
     /// Checks the signature of a text at some moment, and the certificate of its key. Returns the
@@ -336,27 +358,9 @@ impl Authorities {
     }
 }
 
-/// The revocation lists in a file, of which there is at least one.
-pub(super) fn lists_in(file: &[u8]) -> Result<Vec<CertificateRevocationListDer<'static>>, &'static str> {
-    // Authorities publish revocation lists in DER, which begins with a sequence. PEM begins with a dash.
-    let lists: Vec<CertificateRevocationListDer<'static>> = match file.first() {
-        Some(0x30) => vec![file.to_vec().into()],
-        _ => CertificateRevocationListDer::pem_slice_iter(file)
-            .collect::<Result<_, _>>()
-            .map_err(|_| DAMAGED)?,
-    };
-    if lists.is_empty() {
-        Err("it is empty")
-    } else if lists.iter().all(|list| is_revocation_list(list)) {
-        Ok(lists)
-    } else {
-        Err("it is damaged, or no full list of version 2, for which OpenSSL needs the setting crlnumber")
-    }
-}
-
-/// True if the bytes are exactly one revocation list in DER.
-pub fn is_revocation_list(der: &[u8]) -> bool {
-    OwnedCertRevocationList::from_der(der).is_ok()
+/// True if a list has one of these serial numbers.
+fn names_any(list: &CertRevocationList<'_>, serials: &[Vec<u8>]) -> bool {
+    serials.iter().any(|serial| !matches!(list.find_serial(serial), Ok(None)))
 }
 
 /// The names of a certificate. There is at least one.

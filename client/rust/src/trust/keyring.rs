@@ -11,8 +11,9 @@
 //! certificates take effect without a restart. If a file is damaged, does not match its key, or
 //! would lock its owner out, the previous one stays in force.
 
-use super::authorities::{CertificateRefused, DAMAGED, is_revocation_list, lists_in, own_names};
+use super::authorities::{CertificateRefused, DAMAGED, own_names};
 use super::crypto::provider;
+use super::lists::{is_revocation_list, lists_in};
 use super::{Authorities, Holder, Job, Name, Office};
 use crate::caller::Caller;
 use crate::error::Error;
@@ -56,8 +57,8 @@ struct Loaded {
     keys: Arc<Keys>,
     /// The problem with a file that is ignored.
     problem: Option<String>,
-    /// The error of a file that could not be read.
-    read_error: Option<String>,
+    /// The errors of the files that could not be read.
+    read_errors: Vec<String>,
 }
 
 /// The contents of certificate and key files, by file name.
@@ -177,7 +178,7 @@ impl Keyring {
                 is_reloading: false,
                 keys: Arc::new(Keys::of(&contents.files)?),
                 problem: None,
-                read_error: contents.first_error(),
+                read_errors: contents.errors(),
                 files: contents.files,
             })
         });
@@ -284,9 +285,9 @@ impl Keyring {
                 contents.files.insert(name.clone(), bytes.clone());
             }
         }
-        let read_error = contents.first_error();
+        let read_errors = contents.errors();
         if contents.files == previous {
-            self.finish_reload().read_error = read_error;
+            self.finish_reload().read_errors = read_errors;
             return;
         }
 
@@ -295,7 +296,7 @@ impl Keyring {
         loaded.files = contents.files;
         loaded.keys = Arc::new(keys);
         loaded.problem = problem;
-        loaded.read_error = read_error;
+        loaded.read_errors = read_errors;
     }
 
     /// Marks a reload as finished, and returns the lock under which its result is stored.
@@ -308,8 +309,13 @@ impl Keyring {
 
     /// The problem with a file that is ignored, if there is one.
     pub fn trouble(&self) -> Option<String> {
+        self.troubles().into_iter().next()
+    }
+
+    /// The problems with all files that are ignored.
+    pub fn troubles(&self) -> Vec<String> {
         let loaded = self.loaded();
-        loaded.read_error.clone().or_else(|| loaded.problem.clone())
+        loaded.read_errors.iter().chain(&loaded.problem).cloned().collect()
     }
 }
 
@@ -332,9 +338,9 @@ impl FolderContents {
         });
     }
 
-    /// Describes the first file that cannot be read.
-    fn first_error(&self) -> Option<String> {
-        self.unreadable.iter().next().map(|(name, error)| format!("{name}: {error}"))
+    /// Describes the files that cannot be read.
+    fn errors(&self) -> Vec<String> {
+        self.unreadable.iter().map(|(name, error)| format!("{name}: {error}")).collect()
     }
 }
 
