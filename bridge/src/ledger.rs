@@ -3,14 +3,12 @@
 use crate::error::{BridgeError, Exit, Result};
 use crate::settings::Settings;
 use client::trust::{Job, Name, Purpose};
-use client::v1::cluster_client::ClusterClient;
-use client::v1::{AccountKeepingVersion, FeedEvent, ServerInfoRequest};
+use client::v1::{AccountKeepingVersion, FeedEvent};
 use client::{Caller, Client, Error, Keyring};
 use i18n::{message, tr};
 use runtime::describe_client_error;
 use std::path::Path;
 use std::time::{Duration, Instant, SystemTime};
-use tokio::time::timeout;
 use tonic::Code;
 
 /// The timeout of one attempt at one node.
@@ -160,16 +158,13 @@ impl Ledger {
 
     /// Asks the node that the client uses now for its cluster and the time.
     pub async fn identify(&self) -> Result<NodeInfo> {
+        let client = self.client.attempting(REQUEST_TIMEOUT).within(QUERY_TIMEOUT);
         for _ in 0..=self.node_count {
-            let mut node = ClusterClient::new(self.client.channel());
-            if let Ok(Ok(info)) = timeout(REQUEST_TIMEOUT, node.server_info(ServerInfoRequest {})).await
-                && !info.get_ref().ledger.is_empty()
-            {
-                let info = info.into_inner();
+            let info = client.server_info().await.map_err(ledger_error)?;
+            if !info.ledger.is_empty() {
                 return Ok(NodeInfo { ledger: info.ledger, cluster: info.cluster, time: time_of(info.time) });
             }
-            // A query moves on to a node that answers, and passes over one that has no ledger yet.
-            let client = self.client.attempting(REQUEST_TIMEOUT).within(QUERY_TIMEOUT);
+            // A query passes over a node that has no ledger yet.
             client.province(&self.province).await.map_err(ledger_error)?;
         }
         Err(BridgeError::new(Exit::Unreachable, message!("ledger: no node names its cluster")))

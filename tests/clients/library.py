@@ -483,6 +483,14 @@ def check_restore_and_seals(java: list[str], last: int) -> None:
     print(f"the feed is told of a restore, and {len(outcomes)} examples of all verbs are sealed", flush=True)
 
 
+def check_old_cluster(java: list[str], nodes: list[Node]) -> None:
+    old = [start(node.number, peers=node.peers, clients=node.clients) for node in nodes]
+    run(*java, "Scenes", "successor", addresses(old))
+    for node in old:
+        node.process.kill()
+    print("an old cluster that comes back pays nothing for a client that has its successor's address", flush=True)
+
+
 def main() -> None:
     print("replay: tests/clients/library.py", flush=True)
     java = [java_to_use(), *QUICK, "-cp", os.pathsep.join([str(JAR), "classes"])]
@@ -506,6 +514,7 @@ def main() -> None:
             for node in nodes:
                 node.process.kill()
             check_restore_and_seals(java, last)
+            check_old_cluster(java, nodes)
             check_first_payment(java)
             assert not unused_examples, f"no test runs these examples: {unused_examples}"
         finally:

@@ -1,6 +1,7 @@
 //! Connects to a node. If that fails, the error names the step that failed.
 
 use crate::cli_error::{CliError, Exit, describe_client_error, exit_of, next_step};
+use crate::show;
 use client::trust::{NodeConnector, Purpose};
 use client::{Client, Keyring};
 use i18n::relayed::{CONNECTION, FIELD, STATUS};
@@ -80,6 +81,7 @@ pub fn unusable_certificates(error: &client::Error) -> CliError {
         cause if cause.starts_with("there is no certificate") => {
             tr!("put the certificate that the authority sent back beside its key; for a first one: gongji cert request NAME")
         }
+        cause if cause.contains("SHA-1") => tr!("put the new list into {place}; the key can stay as it is", place),
         cause if cause.contains(".key: ") => tr!(
             "put a good copy of this key into {place}. Without one, move the key and its certificate away, then: \
              gongji cert request NAME",
@@ -196,7 +198,8 @@ impl Connection {
     }
 }
 
-/// Connects to the first node that answers, with the certificate for a purpose.
+/// Connects to the first node that answers, with the certificate for a purpose. It passes over a cluster that a restore has
+/// replaced.
 ///
 /// # Errors
 /// The step that failed. With several addresses, the step for each of them.
@@ -207,7 +210,18 @@ pub async fn connect(nodes: &Nodes, purpose: Purpose) -> Result<Connection, CliE
     }
     let mut errors: Vec<CliError> = Vec::new();
     let mut empty_node = None;
-    for address in &nodes.addresses {
+    // A wrong address gets its error below.
+    let replaced = match nodes.client() {
+        Ok(client) => client.replaced_addresses().await,
+        Err(_) => Vec::new(),
+    };
+    for address in &replaced {
+        show::warning(&tr!(
+            "the node at {address} belongs to a cluster that a restore has replaced: stop that node",
+            address
+        ));
+    }
+    for address in nodes.addresses.iter().filter(|address| !replaced.contains(address)) {
         match connect_to_node(address, keyring.as_ref(), &purpose).await {
             // A node that waits to replace another one knows nothing of the cluster.
             Ok(connection) if nodes.addresses.len() > 1 && has_no_cluster(&connection).await => {

@@ -44,7 +44,8 @@ impl From<Consistency> for Option<pb::Consistency> {
 /// A client for the nodes of a cluster. Clones are cheap and share their connections.
 ///
 /// Any node will do, because nodes forward transactions to their leader. If you give several nodes,
-/// the client moves on to the next one when a node does not answer.
+/// the client moves on to the next one when a node does not answer. Once it has seen a restored cluster at one of its
+/// addresses, it sends nothing to the cluster that the restore has replaced.
 ///
 /// Each connection uses one certificate of the client's [`Keyring`]: the one for the caller that
 /// the client is [acting as](Client::acting_as).
@@ -127,7 +128,10 @@ impl Client {
         if addresses.is_empty() {
             return Err(Error::Address { address: String::new(), cause: "at least one is needed".into() });
         }
-        let nodes = Nodes::new(addresses, keyring);
+        Client::of_nodes(Nodes::new(addresses, keyring))
+    }
+
+    fn of_nodes(nodes: Nodes) -> Result<Client, Error> {
         Ok(Client {
             endpoints: nodes.endpoints(Purpose::Read, 0)?,
             nodes: Arc::new(nodes),
@@ -206,13 +210,13 @@ impl Client {
 
     /// Returns a client with connections of its own to the first of the addresses. It never fails over.
     pub fn first_node(&self) -> Result<Client, Error> {
-        Client::of(self.nodes.keyring.clone(), self.nodes.addresses[..1].to_vec())
+        Client::of_nodes(self.nodes.only(self.nodes.addresses[0].clone()))
     }
 
     /// Returns such a client for each of the addresses, in their order.
     pub fn each_node(&self) -> Result<Vec<Client>, Error> {
         let addresses = self.nodes.addresses.iter();
-        addresses.map(|address| Client::of(self.nodes.keyring.clone(), vec![address.clone()])).collect()
+        addresses.map(|address| Client::of_nodes(self.nodes.only(address.clone()))).collect()
     }
 
     /// Sends further calls first to the node at this position among the addresses, until it fails. This also holds for all
@@ -225,7 +229,7 @@ impl Client {
     pub(crate) fn for_node(&self, address: &str) -> Result<Client, Error> {
         let address =
             if self.nodes.keyring.is_none() { format!("http://{address}") } else { address.to_owned() };
-        let nodes = Nodes::new(vec![address], self.nodes.keyring.clone());
+        let nodes = self.nodes.only(address);
         Ok(Client { endpoints: nodes.endpoints(Purpose::Read, 0)?, nodes: Arc::new(nodes), ..self.clone() })
     }
 
@@ -249,7 +253,7 @@ impl Client {
     }
 
     /// The connection to the currently preferred node. Use it with the generated clients of
-    /// [`proto::v1`](crate::v1), for methods that this SDK does not wrap.
+    /// [`proto::v1`](crate::v1), for methods that this SDK does not wrap. Such calls neither fail over nor check the node's cluster.
     pub fn channel(&self) -> Channel {
         self.endpoints.preferred().channel
     }

@@ -42,6 +42,11 @@ impl ConnectionMark {
         self.counters.opened.load(Ordering::SeqCst) > self.closed
     }
 
+    /// True if no connection has been closed between an earlier mark and this one.
+    pub(crate) fn continues(&self, earlier: &ConnectionMark) -> bool {
+        self.closed == earlier.closed
+    }
+
     /// A number that changes whenever bytes come from the node.
     pub(crate) fn reads(&self) -> usize {
         self.counters.reads.load(Ordering::Relaxed)

@@ -4,6 +4,7 @@
 use crate::connector::{ConnectionMark, Connector};
 use crate::error::Error;
 use crate::proof::seal;
+use crate::succession::{Cluster, Succession};
 use crate::trust::{CONNECT_TIMEOUT, Keyring, NodeConnector, Purpose};
 use crate::window::Window;
 use bytes::Bytes;
@@ -32,13 +33,25 @@ const CONNECTION_WINDOW_BYTES: u32 = 16 << 20;
 pub(crate) struct Nodes {
     pub addresses: Vec<String>,
     pub keyring: Option<Keyring>,
+    pub succession: Arc<Succession>,
     /// The connections that use each certificate, by the name of its file.
     endpoints: Mutex<HashMap<String, Arc<Endpoints>>>,
 }
 
 impl Nodes {
     pub(crate) fn new(addresses: Vec<String>, keyring: Option<Keyring>) -> Nodes {
-        Nodes { addresses, keyring, endpoints: Mutex::default() }
+        let succession = Succession::new(&addresses, keyring.as_ref());
+        Nodes { addresses, keyring, succession, endpoints: Mutex::default() }
+    }
+
+    /// One node, with connections of its own. Both know the same clusters.
+    pub(crate) fn only(&self, address: String) -> Nodes {
+        Nodes {
+            addresses: vec![address],
+            keyring: self.keyring.clone(),
+            succession: self.succession.clone(),
+            endpoints: Mutex::default(),
+        }
     }
 
     /// Returns the connections with the certificate for a purpose. `preferred` is the node that is
@@ -74,7 +87,12 @@ impl Nodes {
 struct Connection {
     channel: Channel,
     created_at: Instant,
+    cluster: KnownCluster,
 }
+
+/// The cluster that a node has named, and the state of the connection before it was asked. A channel connects again by
+/// itself, and another node may answer then.
+type KnownCluster = Arc<Mutex<Option<(Arc<Cluster>, ConnectionMark)>>>;
 
 /// A node and the connection to it.
 #[derive(Debug)]
@@ -111,6 +129,19 @@ pub(crate) struct Target {
     pub channel: Channel,
     /// The state of the connection before the attempt.
     pub mark: ConnectionMark,
+    cluster: KnownCluster,
+}
+
+impl Target {
+    /// The node's cluster, if the node has named it on the present connection.
+    pub(crate) fn cluster(&self) -> Option<Arc<Cluster>> {
+        let known = self.cluster.lock().unwrap_or_else(PoisonError::into_inner);
+        known.as_ref().filter(|(_, mark)| self.mark.continues(mark)).map(|(cluster, _)| cluster.clone())
+    }
+
+    pub(crate) fn set_cluster(&self, cluster: Arc<Cluster>) {
+        *self.cluster.lock().unwrap_or_else(PoisonError::into_inner) = Some((cluster, self.mark.clone()));
+    }
 }
 
 /// The error of the last node that could not be reached.
@@ -128,7 +159,13 @@ impl Endpoints {
     /// The preferred node, with its connection.
     pub(crate) fn preferred(&self) -> Target {
         let slot = self.preferred_slot();
-        Target { slot, channel: self.channel(slot), mark: self.slots[slot].connector.mark() }
+        let connection = self.connection(slot);
+        Target {
+            slot,
+            channel: connection.channel.clone(),
+            mark: self.slots[slot].connector.mark(),
+            cluster: connection.cluster.clone(),
+        }
     }
 
     /// Connects to all nodes at once, and prefers the first one that answers.
@@ -282,7 +319,13 @@ fn connect_lazily(endpoint: &Endpoint, connector: &Connector) -> Connection {
     Connection {
         channel: endpoint.connect_with_connector_lazy(connector.clone()),
         created_at: Instant::now(),
+        cluster: KnownCluster::default(),
     }
+}
+
+/// A connection that belongs to no pool, and so ends with its last call.
+pub(crate) fn connect_apart(address: &str, keyring: Option<&Keyring>) -> Result<Channel, Error> {
+    Ok(Slot::new(address, keyring, &Purpose::Read)?.connect_lazily().channel)
 }
 
 /// An error with its causes, in one line.

@@ -53,7 +53,8 @@
 //!
 //! # Inside
 //!
-//! `connect` has the client, and `endpoints` its connections to the nodes. `retry` fails over to another
+//! `connect` has the client, and `endpoints` its connections to the nodes. `succession` keeps it away from a cluster
+//! that a restore has replaced. `retry` fails over to another
 //! node, with exponential backoff, and `window` applies backpressure when nodes are overloaded. `submit`,
 //! `submitter`, `query` and `subscription` build on them, and `watch` and `feed` on the last. `verbs` has a
 //! builder for every transaction. [`trust`] has the certificates, and [`proof`] checks receipts without any
@@ -80,6 +81,7 @@ mod retry;
 mod submit;
 mod submitter;
 mod subscription;
+mod succession;
 pub mod trust;
 mod unary;
 mod verbs;

@@ -5,7 +5,6 @@
 
 use crate::connect::Client;
 use crate::connector::ConnectionMark;
-use crate::endpoints::Target;
 use crate::error::{Error, classify};
 use crate::unary::{unary, with_timeout};
 use proto::status;
@@ -158,7 +157,9 @@ impl Client {
         let mut was_overloaded = false;
         let mut nodes_without_history = BTreeSet::new();
         loop {
-            let Target { slot, channel, mark } = self.endpoints.preferred();
+            let target = self.endpoints.preferred();
+            let slot = target.slot;
+            let mark = &target.mark;
             let started = Instant::now();
             let was_sealed = self.endpoints.is_sealing();
             let attempt_timeout =
@@ -169,12 +170,18 @@ impl Client {
                 let reads = mark.reads();
                 sleep(attempt_timeout.min(PROBE_AFTER)).await;
                 let channel = self.endpoints.channel(slot);
-                let probing = self.probe_until_unresponsive(reads, channel, &mark, unresponsive_count);
+                let probing = self.probe_until_unresponsive(reads, channel, mark, unresponsive_count);
                 timeout_at(started + attempt_timeout, Box::pin(probing)).await
+            };
+            let mut was_admitted = false;
+            let attempt = async {
+                self.nodes.succession.admit(&target).await?;
+                was_admitted = true;
+                call(target.channel.clone(), attempt_timeout).await
             };
             let (status, is_unresponsive) = tokio::select! {
                 biased;
-                response = call(channel, attempt_timeout) => match response {
+                response = attempt => match response {
                     Ok(response) => return Ok(response),
                     Err(status) => (status, false),
                 },
@@ -195,7 +202,7 @@ impl Client {
             }
 
             let class = classify(&status);
-            may_have_reached |= class.may_have_reached && mark.was_connected();
+            may_have_reached |= class.may_have_reached && was_admitted && mark.was_connected();
             // Another node may keep the entries that this one lacks.
             let lacks_history = status::reason_of(&status) == Some(Reason::IndexCompacted);
             if lacks_history {
@@ -232,11 +239,20 @@ mod tests {
     use super::*;
     use std::cell::RefCell;
 
+    /// A client that takes its nodes as known, and so makes no connection.
+    fn client_of(count: usize) -> Client {
+        let client = Client::connect_lazy(vec!["http://127.0.0.1:1"; count]).expect("addresses");
+        for slot in (0..count).rev() {
+            client.endpoints.prefer(slot);
+            client.endpoints.preferred().set_cluster(Default::default());
+        }
+        client
+    }
+
     /// So the client finds a node that has recovered within one delay.
     #[tokio::test(start_paused = true)]
     async fn a_round_over_the_nodes_has_no_backoff() {
-        let client = Client::connect_lazy((7701..7706).map(|port| format!("http://127.0.0.1:{port}")));
-        let client = client.expect("addresses");
+        let client = client_of(5);
         let times = RefCell::new(Vec::new());
         let deadline = Instant::now() + Duration::from_secs(10);
         let failure = client.call_with_retries::<(), _, _>(deadline, |_, _| {
@@ -253,8 +269,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_call_for_old_entries_fails_only_if_no_node_has_them() {
-        let client = Client::connect_lazy((7701..7704).map(|port| format!("http://127.0.0.1:{port}")));
-        let client = client.expect("addresses");
+        let client = client_of(3);
         let ask = async |keeper: Option<usize>| {
             let deadline = Instant::now() + Duration::from_secs(10);
             let call = |_, _| {

@@ -5,17 +5,18 @@
 //! decide, the unanswered transactions are sent again to the next node, with the same bytes.
 
 use crate::connect::{Client, MAX_RESPONSE_BYTES};
-use crate::connector::ConnectionMark;
 use crate::endpoints::Target;
 use crate::error::{Error, may_be_decided};
 use crate::outcome::{self, ItemResult, Outcome};
 use crate::request::{Prepared, TRANSACTION_BYTES_MAX};
 use crate::retry::{Backoff, describe};
+use crate::succession::Cluster;
 use proto::encoded::{EncodedStreamBatch, EncodedStreamResults};
 use proto::v1::Reason;
 use proto::{catalogue, status};
 use std::collections::VecDeque;
 use std::pin::pin;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::select;
 use tokio::sync::mpsc::error::TrySendError;
@@ -25,7 +26,6 @@ use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until, timeout_at
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::client::Grpc;
 use tonic::codegen::http::uri::PathAndQuery;
-use tonic::transport::Channel;
 use tonic::{Request, Status, Streaming};
 use tonic_prost::ProstCodec;
 
@@ -187,8 +187,9 @@ impl Driver {
                 return;
             }
             self.waiting.extend(self.receive_buffer.drain(..));
-            let Target { slot, channel, mark } = self.client.endpoints.preferred();
-            match self.serve_stream(channel, mark).await {
+            let target = self.client.endpoints.preferred();
+            let slot = target.slot;
+            match self.serve_stream(target).await {
                 StreamEnd::Finished => return,
                 StreamEnd::Broken(status) => self.handle_failure(slot, &status),
                 StreamEnd::Unresponsive(status) => {
@@ -204,13 +205,16 @@ impl Driver {
     ///
     /// Nothing is sent before the node has accepted the stream. A batch that waited for a connection could
     /// still leave after its callers were told that it was not sent.
-    async fn serve_stream(&mut self, channel: Channel, mark: ConnectionMark) -> StreamEnd {
+    async fn serve_stream(&mut self, target: Target) -> StreamEnd {
         let client = self.client.clone();
-        let mut watchdog =
-            pin!(client.wait_until_unresponsive(channel.clone(), mark, self.unresponsive_count));
+        let mut watchdog = pin!(client.wait_until_unresponsive(
+            target.channel.clone(),
+            target.mark.clone(),
+            self.unresponsive_count
+        ));
         let (sender, receiver) = mpsc::channel(MAX_IN_FLIGHT_BATCHES);
-        let mut opening =
-            pin!(open_stream(channel, client.staff.add_to(Request::new(ReceiverStream::new(receiver)))));
+        let mut opening = pin!(open_stream(&client, &target, ReceiverStream::new(receiver)));
+        let mut cluster: Arc<Cluster> = Arc::default();
         let mut responses: Option<Streaming<EncodedStreamResults>> = None;
         let mut deadline_timer = interval(DEADLINE_CHECK_INTERVAL);
         deadline_timer.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -220,7 +224,9 @@ impl Driver {
             let retry_at = self.retry_at.filter(|until| *until > Instant::now());
             let can_send = responses.is_some() && self.in_flight.len() < self.window && retry_at.is_none();
             if can_send && !self.waiting.is_empty() {
-                if let Err(status) = self.send_batch(&sender) {
+                if let Err(status) =
+                    client.nodes.succession.check(&cluster).and_then(|()| self.send_batch(&sender))
+                {
                     return StreamEnd::Broken(status);
                 }
                 continue;
@@ -235,7 +241,10 @@ impl Driver {
                 biased;
                 // After a broken connection, the next one is made after a backoff.
                 opened = &mut opening, if responses.is_none() && retry_at.is_none() => match opened {
-                    Ok(stream) => responses = Some(stream),
+                    Ok((stream, admitted)) => {
+                        responses = Some(stream);
+                        cluster = admitted;
+                    }
                     Err(status) => return StreamEnd::Broken(status),
                 },
                 response = next_response(&mut responses), if responses.is_some() => match response {
@@ -419,16 +428,19 @@ impl Driver {
     }
 }
 
-/// Opens a stream.
+/// Opens a stream, and returns the node's cluster with it.
 async fn open_stream(
-    channel: Channel,
-    batches: Request<ReceiverStream<EncodedStreamBatch>>,
-) -> Result<Streaming<EncodedStreamResults>, Status> {
-    let mut grpc = Grpc::new(channel).max_decoding_message_size(MAX_RESPONSE_BYTES);
+    client: &Client,
+    target: &Target,
+    batches: ReceiverStream<EncodedStreamBatch>,
+) -> Result<(Streaming<EncodedStreamResults>, Arc<Cluster>), Status> {
+    let cluster = client.nodes.succession.admit(target).await?;
+    let batches = client.staff.add_to(Request::new(batches));
+    let mut grpc = Grpc::new(target.channel.clone()).max_decoding_message_size(MAX_RESPONSE_BYTES);
     grpc.ready().await.map_err(|error| Status::from_error(error.into()))?;
     let codec = ProstCodec::<EncodedStreamBatch, EncodedStreamResults>::default();
     let path = PathAndQuery::from_static("/gongji.v1.Ledger/SubmitStream");
-    Ok(grpc.streaming(batches, path, codec).await?.into_inner())
+    Ok((grpc.streaming(batches, path, codec).await?.into_inner(), cluster))
 }
 
 /// The next answer on an open stream.

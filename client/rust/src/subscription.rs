@@ -1,15 +1,16 @@
 //! Keeps a stream of the journal open, and fails over from node to node. Watches and feeds build on it.
 
 use crate::connect::{Client, MAX_RESPONSE_BYTES};
-use crate::endpoints::Target;
 use crate::error::{Error, classify};
 use crate::retry::Backoff;
+use crate::succession::Cluster;
 use futures::FutureExt;
 use proto::status;
 use proto::v1::Reason;
 use proto::v1::ledger_client::LedgerClient;
 use std::collections::BTreeSet;
 use std::ops::Range;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{sleep, timeout};
 use tonic::transport::Channel;
@@ -44,6 +45,7 @@ pub(crate) struct Subscription<M> {
 #[derive(Debug)]
 struct OpenStream<M> {
     slot: usize,
+    cluster: Arc<Cluster>,
     messages: Streaming<M>,
 }
 
@@ -88,15 +90,21 @@ impl<M> Subscription<M> {
     where
         F: Future<Output = Result<Streaming<M>, Status>>,
     {
-        let Target { slot, channel, .. } = self.client.endpoints.preferred();
-        let ledger = LedgerClient::new(channel).max_decoding_message_size(MAX_ENTRY_BYTES);
+        let target = self.client.endpoints.preferred();
+        let slot = target.slot;
+        let ledger = LedgerClient::new(target.channel.clone()).max_decoding_message_size(MAX_ENTRY_BYTES);
         let attempt_timeout = self.client.settings.attempt_timeout;
         let mut request = self.client.request(request, attempt_timeout);
         // The stream has no deadline.
         request.metadata_mut().remove("grpc-timeout");
-        match timeout(attempt_timeout, call(ledger, request)).await {
-            Ok(Ok(messages)) => {
-                self.stream = Some(OpenStream { slot, messages });
+        let succession = &self.client.nodes.succession;
+        let opening = async {
+            let cluster = succession.admit(&target).await?;
+            Ok::<_, Status>(OpenStream { slot, cluster, messages: call(ledger, request).await? })
+        };
+        match timeout(attempt_timeout, opening).await {
+            Ok(Ok(stream)) => {
+                self.stream = Some(stream);
                 Ok(())
             }
             Ok(Err(status)) => self.fail_over(slot, &status).await,
@@ -109,13 +117,16 @@ impl<M> Subscription<M> {
 
     /// Waits for a message. Returns none if the stream must be opened again.
     pub(crate) async fn message(&mut self) -> Result<Option<M>, Error> {
-        let Some(OpenStream { slot, messages }) = &mut self.stream else { return Ok(None) };
+        let Some(OpenStream { slot, cluster, messages }) = &mut self.stream else { return Ok(None) };
         let slot = *slot;
         let status = match timeout(HEARTBEAT_TIMEOUT, messages.message()).await {
-            Ok(Ok(Some(message))) => {
-                self.backoff.reset();
-                return Ok(Some(message));
-            }
+            Ok(Ok(Some(message))) => match self.client.nodes.succession.check(cluster) {
+                Ok(()) => {
+                    self.backoff.reset();
+                    return Ok(Some(message));
+                }
+                Err(replaced) => replaced,
+            },
             Ok(Ok(None)) => Status::unavailable("the stream ended"),
             Ok(Err(status)) => status,
             Err(_) => {

@@ -14,15 +14,15 @@ const HOUR: Duration = Duration::from_secs(3_600);
 
 /// The ways to send a payment.
 #[derive(Clone, Copy, Debug)]
-enum SendMode {
+pub enum SendMode {
     Alone,
     InBatch,
     BySubmitter,
 }
 
-const MODES: [SendMode; 3] = [SendMode::Alone, SendMode::InBatch, SendMode::BySubmitter];
+pub const MODES: [SendMode; 3] = [SendMode::Alone, SendMode::InBatch, SendMode::BySubmitter];
 
-async fn pay(client: &Client, mode: SendMode) -> Result<Outcome, Error> {
+pub async fn pay(client: &Client, mode: SendMode) -> Result<Outcome, Error> {
     match mode {
         SendMode::Alone => payment(client).send().await,
         SendMode::InBatch => client.submit_batch(&[payment(client).into()]).await.remove(0),

@@ -4,5 +4,6 @@ mod failover;
 mod seal;
 mod submit;
 mod submitter;
+mod succession;
 mod support;
 mod watch;

@@ -208,6 +208,21 @@ public class Scenes {
         }
     }
 
+    /** The old cluster runs again beside the restored one, and its addresses come first. */
+    static void successor(Client restored, String old) throws Exception {
+        try (Client both = client(old + "," + NODES, CERTS); Client before = client(old, CERTS)) {
+            expect(Outcome.DONE, before.submit(before.prepare(settle("1.00", "before"))));
+            Feed feed = both.feedFromNow();
+            feed.next();
+            Settled paid = expect(Outcome.DONE, both.submit(both.prepare(settle("1.00", "both")))).getEvent(Settled.class).get();
+            same(0, payments(before, "both"));
+            same(1, payments(restored, "both"));
+            List<FeedEvent> events;
+            do events = feed.next().getEvents(); while (events.isEmpty());
+            same(paid.getPayment(), events.get(0).getEvent().getSettled().getPayment());
+        }
+    }
+
     /** Each line has a query, its request and the answer of the HTTP port. Prints the library's answer, and the port's as it was read. */
     static void json(Client ledger) throws Exception {
         PrintStream out = new PrintStream(System.out, true, "UTF-8");
@@ -248,6 +263,7 @@ public class Scenes {
                 case "days": days(ledger, Arrays.asList(arguments).subList(1, arguments.length)); break;
                 case "follow": follow(ledger, Integer.parseInt(arguments[1])); break;
                 case "restored": restored(ledger, Long.parseLong(arguments[1]), Long.parseLong(arguments[2])); break;
+                case "successor": successor(ledger, arguments[1]); break;
                 default: throw new AssertionError(arguments[0]);
             }
         } catch (Throwable failure) {

@@ -3,6 +3,7 @@
 #![allow(dead_code)] // each test file uses a part of it
 
 mod clock;
+mod cluster;
 mod messages;
 mod queries;
 
@@ -139,6 +140,8 @@ pub struct FakeNode {
     pub calls: Arc<Mutex<usize>>,
     /// The number of connections that were made.
     pub connections: Arc<AtomicUsize>,
+    /// Its answer about itself and its cluster.
+    pub info: Arc<Mutex<pb::ServerInfoResponse>>,
 }
 
 impl FakeNode {
@@ -154,6 +157,7 @@ impl FakeNode {
             consistencies: Arc::default(),
             calls: Arc::default(),
             connections: Arc::default(),
+            info: Arc::default(),
         };
         let connections = fake.connections.clone();
         let dials = TcpListenerStream::new(listener).map(move |dial| {
@@ -163,6 +167,7 @@ impl FakeNode {
         let server = Server::builder()
             .add_service(LedgerServer::new(fake.clone()))
             .add_service(QueryServer::new(fake.clone()))
+            .add_service(cluster::ServerInfo(fake.clone()))
             .serve_with_incoming(dials);
         tokio::spawn(server);
         fake

@@ -23,7 +23,8 @@ import java.util.function.Consumer;
  * A client for the nodes of a cluster. Any number of threads may share it.
  *
  * <p>Any node takes every call. If one does not answer, the client goes on at the next, and stays there. It waits as
- * long as a busy node asks. The clients that methods such as {@link #actingAs} and {@link #within} return share their
+ * long as a busy node asks. Once it has seen a restored cluster at one of its addresses, it sends nothing to the
+ * cluster that the restore has replaced. The clients that methods such as {@link #actingAs} and {@link #within} return share their
  * connections with this one.
  */
 public final class Client extends Calls implements LedgerClient {

@@ -33,6 +33,8 @@ final class Exchange {
     private final ReentrantLock reading = new ReentrantLock();
     private final AtomicLong progress = new AtomicLong();
     private Response response;
+    /** The connection that has taken the request. */
+    volatile Wire wire;
 
     /** The node learns of the time limit in nanoseconds, unless it is 0. */
     Exchange(Link link, String path, Message message, Map<String, String> metadata, long limit) {
@@ -49,8 +51,10 @@ final class Exchange {
 
     /** Lets a request onto a connection that the node has accepted. */
     static Response admit(Interceptor.Chain chain) throws IOException {
-        ((Wire) chain.connection().socket()).awaitGreeting();
-        if (!chain.request().tag(Exchange.class).stage.compareAndSet(Stage.WAITING, Stage.SENT)) {
+        Exchange exchange = chain.request().tag(Exchange.class);
+        exchange.wire = (Wire) chain.connection().socket();
+        exchange.wire.awaitGreeting();
+        if (!exchange.stage.compareAndSet(Stage.WAITING, Stage.SENT)) {
             throw new IOException("the request was abandoned");
         }
         return chain.proceed(chain.request());

@@ -42,6 +42,13 @@ final class Failure extends Exception {
         return new Failure(UNAVAILABLE, message, null);
     }
 
+    /** A failure before the request has left. */
+    static Failure unsent(String message) {
+        Failure failure = lost(message);
+        failure.wasSent = false;
+        return failure;
+    }
+
     /** Reads the details in a google.rpc.Status. */
     static Failure of(int code, String message, byte[] status) throws InvalidProtocolBufferException {
         Failure failure = new Failure(code, message, null);
@@ -66,7 +73,7 @@ final class Failure extends Exception {
         return failure;
     }
 
-    private static ByteString field(UnknownFieldSet fields, int number) {
+    static ByteString field(UnknownFieldSet fields, int number) {
         return fields.getField(number).getLengthDelimitedList().stream().findFirst().orElse(ByteString.EMPTY);
     }
 

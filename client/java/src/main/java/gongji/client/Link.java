@@ -60,6 +60,14 @@ final class Link {
         return heard.get();
     }
 
+    /** The cluster that the node has named on the present connection, or null. */
+    Cluster cluster() {
+        for (Wire wire : wires) {
+            if (wire.cluster != null && !wire.isClosed()) return wire.cluster;
+        }
+        return null;
+    }
+
     /** Ends the connection. The calls on it fail. */
     void hangUp() {
         wires.forEach(Wire::close);

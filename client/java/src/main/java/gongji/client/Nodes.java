@@ -11,6 +11,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
@@ -21,6 +22,10 @@ import okhttp3.ConnectionPool;
 final class Nodes {
     /** The time without a byte after which a node is asked for a sign of life, and the time that it has for one. */
     private static final long QUIET = 500_000_000, PATIENCE = 1_000_000_000;
+    /** The longest time for which the first call waits for the clusters of all nodes. */
+    private static final long SURVEY_WAIT = 1_000_000_000;
+    /** The timeout of such an answer. One that comes after the wait counts for later calls. */
+    private static final long SURVEY_TIMEOUT = 5_000_000_000L;
 
     final Rota rota;
     final Certificates certificates;
@@ -29,6 +34,10 @@ final class Nodes {
     private final List<Link> links = new ArrayList<>();
     private final Set<Stream<?>> streams = ConcurrentHashMap.newKeySet();
     private final Threads threads = new Threads();
+    private final Succession succession = new Succession();
+    /** Counts the nodes that the survey still asks. Null before the first call. */
+    private CountDownLatch unanswered;
+    private long surveyEnd;
 
     Nodes(String addresses, Certificates certificates) {
         this.certificates = certificates;
@@ -39,6 +48,7 @@ final class Nodes {
     /** Sends a request once, and returns its only answer. */
     <T> T ask(Retry.Turn turn, String path, Message request, Map<String, String> metadata, Parser<T> parser) throws Failure {
         Link link = links.get(turn.node);
+        admit(turn, link);
         Exchange exchange = new Exchange(link, path, request, metadata, turn.end - System.nanoTime());
         try {
             return await(turn, link, exchange, () -> exchange.only(parser));
@@ -47,12 +57,71 @@ final class Nodes {
         }
     }
 
+    /** Returns the cluster of a node, unless a restore has replaced it. Nothing else may be sent to the node before. */
+    private Cluster admit(Retry.Turn turn, Link link) throws Failure {
+        if (rota.size > 1) awaitSurvey(turn);
+        Cluster cluster = link.cluster();
+        if (cluster == null) cluster = identify(turn, link);
+        succession.check(link.address, cluster);
+        return cluster;
+    }
+
+    private Cluster identify(Retry.Turn turn, Link link) throws Failure {
+        Exchange exchange = new Exchange(link, "/gongji.v1.Cluster/ServerInfo", Empty.getDefaultInstance(), Collections.emptyMap(), 0);
+        try {
+            Cluster cluster = Cluster.of(await(turn, link, exchange, () -> exchange.only(Empty.parser())));
+            succession.note(cluster);
+            // A node may join a cluster while the connection lasts.
+            if (!cluster.ledger.isEmpty()) exchange.wire.cluster = cluster;
+            return cluster;
+        } catch (Failure failure) {
+            // This is no node's port for clients, which the call itself will report.
+            if (failure.code == Failure.UNIMPLEMENTED) return new Cluster("", "");
+            failure.wasSent = false;
+            throw failure;
+        } finally {
+            exchange.cancel();
+        }
+    }
+
+    /** Asks all nodes for their clusters, unless that was done before. Returns when the wait for them ends. */
+    private synchronized long startSurvey() {
+        if (unanswered != null) return surveyEnd;
+        unanswered = new CountDownLatch(rota.size);
+        surveyEnd = System.nanoTime() + SURVEY_WAIT;
+        for (Link link : links) {
+            threads.start(() -> {
+                try {
+                    identify(new Retry.Turn(links.indexOf(link), System.nanoTime() + SURVEY_TIMEOUT, 3), link);
+                } catch (Failure failure) {
+                    Retry.LOG.fine(failure::getMessage);
+                } finally {
+                    unanswered.countDown();
+                }
+            });
+        }
+        return surveyEnd;
+    }
+
+    private void awaitSurvey(Retry.Turn turn) throws Failure {
+        long end = startSurvey();
+        long now = System.nanoTime();
+        try {
+            if (end - now <= 0 || unanswered.await(Math.min(end - now, turn.end - now), TimeUnit.NANOSECONDS)) return;
+        } catch (InterruptedException interrupt) {
+            Thread.currentThread().interrupt();
+            throw Failure.unsent("the thread was interrupted");
+        }
+        if (turn.end - end < 0) throw Failure.unsent("not all nodes have named their clusters in time");
+    }
+
     /** The messages of one answer. It has a connection of its own, because a slow reader would hold up all calls on it. */
     final class Stream<T> implements AutoCloseable {
         private final Link link;
         private final Exchange exchange;
         private final Parser<T> parser;
         private final Duration silence;
+        private Cluster cluster;
         private T first;
 
         private Stream(Link link, Exchange exchange, Parser<T> parser, Duration silence) {
@@ -64,6 +133,7 @@ final class Nodes {
 
         /** Returns null at the end. Fails if the answer has a longer pause than `silence`. */
         T next() throws Failure {
+            succession.check(link.address, cluster);
             T message = first;
             first = null;
             if (message != null) return message;
@@ -92,12 +162,13 @@ final class Nodes {
     /** Sends a request once, and waits for the first message of its answer. */
     <T> Stream<T> stream(Retry.Turn turn, String path, Message request, Map<String, String> metadata, Parser<T> parser,
             Duration silence) throws Failure {
-        // This pool keeps no idle connection, and its thread ends within a second after the stream.
-        Link link = new Link(links.get(turn.node).address, certificates, new ConnectionPool(0, 1, TimeUnit.SECONDS));
+        // The thread of this pool ends within a second after the stream.
+        Link link = new Link(links.get(turn.node).address, certificates, new ConnectionPool(1, 1, TimeUnit.SECONDS));
         Stream<T> stream = new Stream<>(link, new Exchange(link, path, request, metadata, 0), parser, silence);
         streams.add(stream);
         if (rota.isClosed) link.close();
         try {
+            stream.cluster = admit(turn, link);
             stream.first = await(turn, link, stream.exchange, () -> stream.exchange.next(parser));
             if (stream.first == null) throw Failure.lost(link.address + ": the answer is empty");
             return stream;

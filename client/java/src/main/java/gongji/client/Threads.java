@@ -54,6 +54,15 @@ final class Threads {
         }
     }
 
+    /** Runs work for which no call waits. After {@link #close}, the work fails at once, so this thread does it. */
+    void start(Runnable work) {
+        try {
+            workers.execute(work);
+        } catch (RejectedExecutionException closed) {
+            work.run();
+        }
+    }
+
     /**
      * Waits for the end of all threads. It hangs up again and again, because a call that is ending still holds its connection.
      * An interrupt is kept for the caller.

@@ -23,6 +23,8 @@ final class Wire extends Socket {
     private final Socket tcp = new Socket(Proxy.NO_PROXY);
     private final CompletableFuture<Void> greeting = new CompletableFuture<>();
     private volatile Socket secured = tcp;
+    /** The cluster that the node has named, or null. Another node may answer on the next connection. */
+    volatile Cluster cluster;
 
     Wire(Certificates certificates, AtomicLong heard) {
         this.certificates = certificates;

@@ -21,11 +21,13 @@ import java.util.concurrent.FutureTask;
 import org.junit.After;
 import org.junit.Test;
 
-/** Closing a client whose node takes requests and never answers them. */
+/** Closing a client whose node takes payments and feeds, and never answers them. */
 public class ThreadsTest {
     private static final int PREFACE_BYTES = 24;
     private static final int HEADERS = 1;
     private static final byte[] EMPTY_SETTINGS = {0, 0, 0, 4, 0, 0, 0, 0, 0};
+    /** The whole answer to the first request of a connection, which is stream 3: status 200, and the gRPC status UNIMPLEMENTED. */
+    private static final String NO_CLUSTER = "\0\0\21\1\5\0\0\0\3" + "\210" + "\0\13grpc-status\00212";
 
     private final ServerSocket node = new ServerSocket(0, 10, InetAddress.getLoopbackAddress());
     private final List<Socket> connections = new ArrayList<>();
@@ -55,9 +57,19 @@ public class ThreadsTest {
         connection.getOutputStream().write(EMPTY_SETTINGS);
         DataInputStream frames = new DataInputStream(connection.getInputStream());
         frames.readFully(new byte[PREFACE_BYTES]);
-        // A frame of HTTP/2 has its length in three bytes, its type in one, and five more before its contents.
-        for (int head; ((head = frames.readInt()) & 0xff) != HEADERS; ) frames.readFully(new byte[5 + (head >>> 8)]);
+        readRequest(frames);
+        connection.getOutputStream().write(NO_CLUSTER.getBytes("ISO-8859-1"));
+        readRequest(frames);
         return task;
+    }
+
+    private static void readRequest(DataInputStream frames) throws Exception {
+        int head;
+        do {
+            // A frame of HTTP/2 has its length in three bytes, its type in one, and five more before its contents.
+            head = frames.readInt();
+            frames.readFully(new byte[5 + (head >>> 8)]);
+        } while ((head & 0xff) != HEADERS);
     }
 
     private Set<Thread> others() {
