@@ -6,11 +6,12 @@
 use crate::error::Error;
 use crate::settings::{AuthorityFiles, ProxySettings, Settings, invalid};
 use crate::staff::Clerk;
+use crate::store::Revocations;
 use axum::http::{HeaderMap, StatusCode};
 use i18n::tr;
 use runtime::CliError;
 use rustls::pki_types::CertificateDer;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use tls::{ClientAuthority, Identity, ServerCertificate};
 
 /// The settings that a reload replaces, with the contents of their files.
@@ -23,8 +24,7 @@ pub struct Credentials {
     proxy: Option<Proxy>,
     /// The members of staff by their logins.
     pub staff: BTreeMap<String, Clerk>,
-    /// All that any list has ever revoked.
-    pub revoked: BTreeSet<Vec<u8>>,
+    pub revoked: Revocations,
 }
 
 #[derive(Clone)]
@@ -58,7 +58,8 @@ impl Credentials {
         let identity = Identity { cert_file: &settings.tls_cert_file, key_file: &settings.tls_key_file };
         let authorities: Vec<_> = personal.iter().chain(proxy.iter().map(|proxy| &proxy.authority)).collect();
         let certificate = ServerCertificate::read(identity, &authorities).map_err(invalid)?;
-        let revoked = authorities.iter().flat_map(|authority| authority.revoked.iter().cloned()).collect();
+        let revoked =
+            Revocations::of(authorities.iter().flat_map(|authority| authority.lists.clone()).collect());
         Ok(Credentials { certificate, personal, proxy, revoked, staff: settings.staff.clone() })
     }
 

@@ -3,8 +3,10 @@
 mod database;
 mod file;
 mod mark;
+mod revocations;
 
 pub use file::{Page, Search};
+pub use revocations::Revocations;
 
 use crate::error::{Error, Result};
 use crate::item::{Item, ItemId};
@@ -15,7 +17,7 @@ use file::{FILE_NAME, ItemFile};
 use i18n::tr;
 use parking_lot::Mutex;
 use runtime::{CliError, Exit};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -67,7 +69,7 @@ impl Store {
     }
 
     /// Stores revoked certificates, and adds those that were stored before. It blocks.
-    pub fn merge_revocations(&self, revoked: &mut BTreeSet<Vec<u8>>) -> std::result::Result<(), CliError> {
+    pub fn merge_revocations(&self, revoked: &mut Revocations) -> std::result::Result<(), CliError> {
         let mut slot = self.file.lock();
         let merged = slot
             .take()

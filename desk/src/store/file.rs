@@ -2,10 +2,10 @@
 
 use super::database::{self, FileResult};
 use super::mark::Mark;
+use super::revocations::Revocations;
 use crate::item::{Item, ItemId, State};
 use client::trust::Office;
 use redb::{Database, ReadableDatabase, ReadableTable, TableDefinition, WriteTransaction};
-use std::collections::BTreeSet;
 use std::fs::{DirBuilder, File};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::Path;
@@ -29,8 +29,6 @@ const PURGE_BATCH: usize = 200;
 const OWNER: TableDefinition<(), (u32, &str)> = TableDefinition::new("owner");
 /// The number of times that an item was stored.
 const CHANGES: TableDefinition<(), u64> = TableDefinition::new("changes");
-/// The issuer and the serial number of each certificate that a list has revoked.
-const REVOKED: TableDefinition<&[u8], ()> = TableDefinition::new("revoked");
 /// All items as JSON, by their ids.
 const ITEMS: TableDefinition<u128, &[u8]> = TableDefinition::new("items");
 const DRAFTS: TableDefinition<u128, ()> = TableDefinition::new("drafts");
@@ -109,16 +107,9 @@ impl ItemFile {
         Ok(changes)
     }
 
-    pub fn merge_revocations(&self, revoked: &mut BTreeSet<Vec<u8>>) -> FileResult<()> {
+    pub fn merge_revocations(&self, revoked: &mut Revocations) -> FileResult<()> {
         let transaction = self.database.begin_write()?;
-        let mut table = transaction.open_table(REVOKED)?;
-        for key in revoked.iter() {
-            table.insert(key.as_slice(), ())?;
-        }
-        for entry in table.iter()? {
-            revoked.insert(entry?.0.value().to_vec());
-        }
-        drop(table);
+        revoked.merge_with_stored(&transaction)?;
         Ok(transaction.commit()?)
     }
 

@@ -4,6 +4,7 @@
 mod config;
 mod connector;
 mod explain;
+mod revocation;
 mod server;
 #[cfg(test)]
 mod tests;
@@ -12,7 +13,8 @@ mod verifier;
 pub use config::{Identity, client_config};
 pub use connector::{Connector, Stream};
 pub use explain::{explain, no_tls};
-pub use server::{ClientAuthority, ServerCertificate, revocation_key};
+pub use revocation::{RevocationList, revocation_key};
+pub use server::{ClientAuthority, ServerCertificate};
 
 use rustls::crypto::CryptoProvider;
 use std::sync::Arc;

@@ -1,12 +1,12 @@
 //! The server's end of TLS, towards hospitals and browsers, and the authorities of their client certificates.
 
-use crate::config::{Identity, certificates, no_certificate, private_key, read};
+use crate::config::{Identity, certificates, no_certificate, private_key};
+use crate::revocation::RevocationList;
 use crate::{fast_provider, provider};
 use i18n::{Message, message};
 use rustls::client::danger::HandshakeSignatureValid;
 use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature};
-use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, CertificateRevocationListDer, UnixTime};
+use rustls::pki_types::{CertificateDer, UnixTime};
 use rustls::server::WebPkiClientVerifier;
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::{DigitallySignedStruct, DistinguishedName, Error, RootCertStore, ServerConfig, SignatureScheme};
@@ -83,43 +83,26 @@ impl ServerCertificate {
 pub struct ClientAuthority {
     certificates: Vec<CertificateDer<'static>>,
     verifier: Arc<dyn ClientCertVerifier>,
-    /// What all its lists revoke, each as a [`revocation_key`]. The verifier reads only the first list of an issuer.
-    pub revoked: Vec<Vec<u8>>,
-    /// True if there are lists, and none has one of the authorities as its issuer.
-    pub has_only_foreign_lists: bool,
-}
-
-/// The issuer and the serial number of a certificate, by which a list revokes it.
-pub fn revocation_key(certificate: &CertificateDer<'_>) -> Option<Vec<u8>> {
-    let (_, parsed) = parse_x509_certificate(certificate).ok()?;
-    Some([parsed.issuer().as_raw(), parsed.raw_serial()].concat())
+    /// The verifier reads only the first list of an issuer, so the service must also look at these.
+    pub lists: Vec<RevocationList>,
 }
 
 impl ClientAuthority {
-    /// Reads the authorities in PEM, and the lists in PEM or DER. With lists, a certificate needs one from its issuer.
+    /// Reads the authorities in PEM, and the lists in PEM or DER, which they must have signed. With lists, a certificate needs one from its issuer.
     pub fn read(ca_file: &Path, crl_file: Option<&Path>) -> Result<ClientAuthority, Message> {
         let certificates = certificates(ca_file)?;
         let mut roots = RootCertStore::empty();
         for certificate in &certificates {
             roots.add(certificate.clone()).map_err(|_| no_certificate(ca_file))?;
         }
-        let lists = crl_file.map(revocation_lists).transpose()?.unwrap_or_default();
-        let parsed: Vec<_> =
-            lists.iter().filter_map(|list| Some(x509_parser::parse_x509_crl(list).ok()?.1)).collect();
-        let revoked = parsed.iter().flat_map(|list| {
-            list.iter_revoked_certificates()
-                .map(|entry| [list.issuer().as_raw(), entry.raw_serial()].concat())
-        });
-        let revoked = revoked.collect();
-        let mut own = certificates.iter().filter_map(|der| Some(parse_x509_certificate(der).ok()?.1));
-        let has_only_foreign_lists =
-            !parsed.is_empty() && !own.any(|own| parsed.iter().any(|list| list.issuer() == own.subject()));
+        let lists = crl_file.map(|file| RevocationList::read_all(file, &certificates, ca_file));
+        let lists = lists.transpose()?.unwrap_or_default();
 
         let builder = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider());
-        let verifier = builder.with_crls(lists).only_check_end_entity_revocation().build().map_err(|_| {
-            message!("{} has no revocation list of X.509 version 2", crl_file.unwrap_or(ca_file).display())
-        })?;
-        Ok(ClientAuthority { certificates, verifier, revoked, has_only_foreign_lists })
+        let builder = builder.with_crls(lists.iter().map(|list| list.der.clone()));
+        let verifier =
+            builder.only_check_end_entity_revocation().build().map_err(|_| no_certificate(ca_file))?;
+        Ok(ClientAuthority { certificates, verifier, lists })
     }
 
     /// Checks that a client's chain, its own certificate first, is from these authorities and valid now.
@@ -138,13 +121,6 @@ impl ClientAuthority {
         let is_under = |own| others.iter().any(|other| own == other || is_signed_by(own, other).is_some());
         self.certificates.iter().any(is_under)
     }
-}
-
-/// The lists in a file. There is at least one, so that an empty file cannot switch the check off.
-fn revocation_lists(file: &Path) -> Result<Vec<CertificateRevocationListDer<'static>>, Message> {
-    let bytes = read(file)?;
-    let in_pem: Result<Vec<_>, _> = CertificateRevocationListDer::pem_slice_iter(&bytes).collect();
-    Ok(in_pem.ok().filter(|lists| !lists.is_empty()).unwrap_or_else(|| vec![bytes.into()]))
 }
 
 /// Checks the signature of a client's handshake, and leaves its certificate to the service.

@@ -2,7 +2,7 @@
 
 use rcgen::{
     BasicConstraints, CertificateParams, CertificateRevocationListParams, CertifiedIssuer, DnType, IsCa,
-    KeyIdMethod, KeyPair, RevokedCertParams, SerialNumber, date_time_ymd,
+    KeyIdMethod, KeyPair, RevocationReason, RevokedCertParams, SerialNumber, date_time_ymd,
 };
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -47,11 +47,20 @@ impl Authority {
 
     /// Writes a list that revokes the certificates with these common names.
     pub fn revoke(&self, common_names: &[&str]) {
-        let past = date_time_ymd(2020, 1, 1);
+        self.publish(2020, None, common_names);
+    }
+
+    /// Writes a list of a year that only suspends them.
+    pub fn hold(&self, year: i32, common_names: &[&str]) {
+        self.publish(year, Some(RevocationReason::CertificateHold), common_names);
+    }
+
+    fn publish(&self, year: i32, reason_code: Option<RevocationReason>, common_names: &[&str]) {
+        let past = date_time_ymd(year, 1, 1);
         let revoked = |common_name: &&str| RevokedCertParams {
             serial_number: serial_of(common_name),
             revocation_time: past,
-            reason_code: None,
+            reason_code,
             invalidity_date: None,
         };
         let list = CertificateRevocationListParams {

@@ -1,9 +1,11 @@
 //! Who gets in, and who does not.
 
+use super::authority::Authority;
 use super::browser::PAGE_HEADERS;
 use super::ledger::Ledger;
 use super::process::PROXY;
 use serde_json::json;
+use std::fs;
 use std::sync::Arc;
 use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
@@ -89,11 +91,37 @@ async fn access_ends_on_an_open_connection() {
     desk.browser("chief").get("/desk/me").await.ok();
 
     // A list that lacks the certificate does not make it valid again.
-    desk.staff_authority.revoke(&[]);
+    desk.staff_authority.hold(2021, &[]);
     desk.start().await;
     desk.browser("wang").get("/desk/me").await.refused(401, "CERTIFICATE_REFUSED");
     desk.reload().await;
     desk.browser("wang").get("/desk/me").await.refused(401, "CERTIFICATE_REFUSED");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_later_list_lifts_a_hold_and_a_list_of_another_key_locks_nobody_out() {
+    let ledger = Ledger::new().await;
+    let mut desk = ledger.desk("32").await;
+    desk.staff_authority.hold(2022, &["li"]);
+    desk.reload().await;
+    desk.staff_authority.hold(2021, &[]);
+    desk.start().await;
+    desk.browser("li").get("/desk/me").await.refused(401, "CERTIFICATE_REFUSED");
+    desk.staff_authority.hold(2023, &[]);
+    desk.reload().await;
+    desk.browser("li").get("/desk/me").await.ok();
+
+    let elsewhere = tempfile::tempdir().expect("a folder");
+    Authority::new(elsewhere.path(), "staff").revoke(&["wang"]);
+    fs::copy(elsewhere.path().join("staff.crl"), desk.folder.join("staff.crl")).expect("copied");
+    desk.reload().await;
+    assert!(desk.log().contains("has a wrong signature"), "{}", desk.log());
+    desk.browser("wang").get("/desk/me").await.ok();
+    desk.staff_authority.hold(2023, &[]);
+    desk.start().await;
+    for login in ["li", "wang"] {
+        desk.browser(login).get("/desk/me").await.ok();
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
