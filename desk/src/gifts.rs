@@ -1,4 +1,4 @@
-//! Decides which gifts at a counter need a second person, where the settings have `approve_gifts_above`.
+//! Decides which gifts at a counter need a second person. The setting `approve_gifts_above` is the threshold.
 //!
 //! The desk's items of 30 days are added up for the donor and for the beneficiary. So neither several days, nor several clerks,
 //! relatives or donors get round the threshold.

@@ -22,6 +22,7 @@ const DAY: Duration = Duration::from_secs(86_400);
 const DEFAULT_KEEP_ITEMS: Duration = DAY.saturating_mul(5 * 365);
 /// An item counts from its draft, and may wait for a week. Its maker must still find the outcome afterwards.
 const MIN_KEEP_ITEMS: Duration = DAY.saturating_mul(30);
+const DEFAULT_APPROVE_GIFTS_ABOVE: &str = "5000.00";
 const DEFAULT_MAX_CONNECTIONS: u32 = 2_000;
 const DEFAULT_LISTEN: ([u8; 4], u16) = ([127, 0, 0, 1], 7707);
 const DEFAULT_USER_HEADER: HeaderName = HeaderName::from_static("x-remote-user");
@@ -46,7 +47,7 @@ pub struct Settings {
     pub(crate) keep_items: Duration,
     pub(crate) max_connections: u32,
     /// The sum of recent gifts above which a second person must approve.
-    pub(crate) approve_gifts_above: Option<Yuan>,
+    pub(crate) approve_gifts_above: Yuan,
     /// The authority of personal certificates.
     pub(crate) certificates: Option<AuthorityFiles>,
     pub(crate) proxy: Option<ProxySettings>,
@@ -131,6 +132,29 @@ impl Settings {
         Checker(file).settings()
     }
 
+    /// Refuses a desk at which the large gifts of a clerk would wait for ever. A reload does not ask for this, so that it can
+    /// always take a role away.
+    pub(crate) fn require_approvers(&self) -> Result<(), CliError> {
+        let has_approver = |clerk: &Clerk| {
+            let others = self.staff.values().filter(|other| other.login != clerk.login);
+            others.filter(|other| other.has(Role::Approver)).any(|other| other.office.contains(clerk.office))
+        };
+        let Some(clerk) = self.staff.values().find(|clerk| clerk.has(Role::Counter) && !has_approver(clerk))
+        else {
+            return Ok(());
+        };
+        let what = tr!(
+            "nobody can approve the items of {login}, such as gifts above {amount} yuan (approve_gifts_above)",
+            clerk.login,
+            self.approve_gifts_above
+        );
+        let next = tr!(
+            "add a section [staff.LOGIN] for another person, with office = \"{office}\" and role = \"approver\"",
+            clerk.office
+        );
+        Err(CliError::usage(what).next(next))
+    }
+
     /// The name of a change that a running desk cannot make.
     pub(crate) fn needs_restart(&self, new: &Settings) -> Option<&'static str> {
         let changes = [
@@ -176,7 +200,7 @@ impl Checker {
             tls_key_file: written.tls_key_file,
             keep_items: self.keep_items(written.keep_items)?,
             max_connections: self.max_connections(written.max_connections)?,
-            approve_gifts_above: written.approve_gifts_above.map(|text| self.amount(&text)).transpose()?,
+            approve_gifts_above: self.approve_gifts_above(written.approve_gifts_above)?,
             certificates: written.certificates,
             proxy: written.proxy.map(|proxy| self.proxy(proxy)).transpose()?,
             staff: self.staff(office, written.staff)?,
@@ -189,9 +213,10 @@ impl Checker {
         duration.ok_or_else(|| self.error(&text, tr!("write at least 30 days, like \"1825d\"")))
     }
 
-    fn amount(&self, text: &Spanned<String>) -> Result<Yuan, CliError> {
+    fn approve_gifts_above(&self, written: Option<Spanned<String>>) -> Result<Yuan, CliError> {
+        let text = written.unwrap_or_else(|| Spanned::new(0..0, DEFAULT_APPROVE_GIFTS_ABOVE.into()));
         let advice = || tr!("write the amount in yuan with two decimals, such as 98.60");
-        text.get_ref().parse().map_err(|_| self.error(text, advice()))
+        text.get_ref().parse().map_err(|_| self.error(&text, advice()))
     }
 
     fn max_connections(&self, written: Option<Spanned<u32>>) -> Result<u32, CliError> {

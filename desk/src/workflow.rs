@@ -33,7 +33,7 @@ pub struct Workflow {
     client: Client,
     pub store: Arc<Store>,
     pub cards: Cards,
-    approve_gifts_above: Option<Yuan>,
+    approve_gifts_above: Yuan,
     locks: SubjectLocks,
     started_at: SystemTime,
     /// The items that a task of this process is sending.
@@ -58,7 +58,7 @@ enum Review {
 }
 
 impl Workflow {
-    pub fn new(client: Client, store: Arc<Store>, approve_gifts_above: Option<Yuan>) -> Workflow {
+    pub fn new(client: Client, store: Arc<Store>, approve_gifts_above: Yuan) -> Workflow {
         let outcomes = counters("outcome", State::OUTCOMES.map(|state| (state.name(), 0)));
         Workflow {
             client,
@@ -85,12 +85,16 @@ impl Workflow {
     }
 
     async fn needs_approval(&self, item: &Item) -> Result<bool> {
-        match self.approve_gifts_above {
-            Some(threshold) if !item.needs_approval && !item.is_forecast_refused() => {
-                gifts::needs_approval(&self.client.within(QUERY_DEADLINE), &self.store, item, threshold).await
-            }
-            _ => Ok(item.needs_approval),
+        if item.needs_approval || item.is_forecast_refused() {
+            return Ok(item.needs_approval);
         }
+        gifts::needs_approval(
+            &self.client.within(QUERY_DEADLINE),
+            &self.store,
+            item,
+            self.approve_gifts_above,
+        )
+        .await
     }
 
     /// Finishes an unsent item from before the start if the ledger has done it, as after a restore. Returns true then.

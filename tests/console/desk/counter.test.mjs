@@ -154,7 +154,10 @@ test("a quota waits for the province's book, and its slip then shows the book's 
   await suzhou.inspectBoth('person');
   await begin(suzhou, '设置额度');
   await suzhou.page.keyboard.type('4000');
-  await finish(suzhou, /4,000\.00/, '被本省账簿驳回：可用余额不足');
+  // Both quotas together are above 5,000 yuan.
+  const item = await finish(suzhou, /4,000\.00/, '待复核');
+  await as('wang.fang', approver => approve(approver, item, '被本省账簿驳回：可用余额不足'));
+  await suzhou.sees('被本省账簿驳回：可用余额不足');
 });
 
 test('a wrong check digit is told beside the field, and an odd number is taken only on purpose', async () => {

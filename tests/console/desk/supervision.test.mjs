@@ -19,9 +19,12 @@ let payments = [];
 const post = (clerk, path, body) => clerk.page.evaluate(async (/** @type {any} */ given) => (await fetch(given.path, { method: 'POST',
   headers: { 'content-type': 'application/json', 'gongji-desk': '1' }, body: JSON.stringify(given.body) })).json(), { path, body });
 
-/** @type {(clerk: Clerk, transaction: object) => Promise<any>} */
-const send = async (clerk, transaction) =>
-  post(clerk, `/desk/items/${(await post(clerk, '/desk/items', { transactions: [transaction] })).id}/send`, {});
+/** @type {(maker: Clerk, checker: Clerk, transaction: object) => Promise<any>} The checker approves whatever waits. */
+async function send(maker, checker, transaction) {
+  const { id } = await post(maker, '/desk/items', { transactions: [transaction] });
+  const item = await post(maker, `/desk/items/${id}/send`, {});
+  return item.state === 'waiting' ? post(checker, `/desk/items/${id}/approve`, {}) : item;
+}
 
 /** @type {(maker: Clerk, checker: Clerk, name: string, will: RegExp) => Promise<void>} Finishes the open form. */
 async function finish(maker, checker, name, will) {
@@ -52,17 +55,17 @@ before(async () => {
     'tang.xin': { name: '唐欣', office: '41', role: ['counter', 'finance', 'approver', 'auditor'] } });
   await openOffices('41', 'national');
 
-  // This desk has no threshold for gifts.
   const clerk = await signIn('liu.yang');
+  const accomplice = await signIn('gao.jun');
   await post(clerk, '/desk/identify', { number: OWNER });
   for (const donor of donors.reverse()) {
-    const { steps } = await send(clerk, { propose_relation: { donor, beneficiary: stranger, kinship: 'KINSHIP_SPOUSE' } });
+    const { steps } = await send(clerk, accomplice, { propose_relation: { donor, beneficiary: stranger, kinship: 'KINSHIP_SPOUSE' } });
     relation = `${steps[0].result.index}-0`;
   }
-  gift = (await send(clerk, { set_quota: { relation, amount: '50000.00' } })).id;
+  gift = (await send(clerk, accomplice, { set_quota: { relation, amount: '50000.00' } })).id;
   payments = submit(...['30000.00', '19900.00', '100.00'].map(amount =>
     ({ caller: { institution: PHARMACY }, settle: { beneficiary: stranger, institution: PHARMACY, amount } })));
-  await clerk.close();
+  await Promise.all([clerk.close(), accomplice.close()]);
 });
 
 test('a supervisor finds the case, its clerk and all her work', async () => {

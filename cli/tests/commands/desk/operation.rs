@@ -32,6 +32,8 @@ async fn a_desk_does_not_start_with_settings_that_cannot_work() {
         ("'查询员 007'", "'li'", "line 16: li has the same common name"),
         ("\nli =", "\n110105491231002 =", "line 13: a login has at most"),
         ("'staff.crl'", "'desk.toml'", "desk.toml has no revocation list"),
+        ("'staff.crl'", "'web.crl'", "append the certificate of its issuer to staff.crt"),
+        ("chief = { office = '32'", "chief = { office = '320500'", "nobody can approve the items of nanjing"),
         ("'web-desk.key'", "'missing.key'", "cannot read missing.key"),
     ] {
         desk.edit(old, new);

@@ -48,6 +48,21 @@ async fn a_large_gift_waits_however_it_is_split_and_so_does_a_second_spouse() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn without_a_setting_one_clerk_gives_5000_yuan_at_most() {
+    let ledger = Ledger::new().await;
+    let cluster = &ledger.secured.cluster;
+    let suzhou = cluster.acting_as(Caller::agency(SUZHOU));
+    cluster.done(suzhou.credit_account(DAUGHTER, yuan("80000.00"), &ledger.month)).await;
+    let desk = ledger.desk("32").await;
+    let li = desk.browser("li");
+    li.carry_out(ledger.raise("2500.00")).await;
+    li.carry_out(ledger.raise("2500.00")).await;
+    let unused = ledger.unused().await;
+    li.prepare(ledger.raise("0.01")).await;
+    assert_eq!(ledger.unused().await, unused);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn supervisors_find_the_work_of_their_office_and_nobody_else_lists_it() {
     let ledger = Ledger::new().await;
     let desk = ledger.desk("32").await;
