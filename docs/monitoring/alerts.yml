@@ -10,11 +10,11 @@ groups:
           summary: "{{ $labels.instance }} does not answer"
           next: "See the log of this node. Payments go on at the others."
       # No node is ready, or most are not, or no leader is. Followers may stay ready while their leader hangs.
+      # A single node may only be restarting. If it runs and sees no quorum, GongjiNoSpareVoter fires.
       # A leader whose disk hangs still decides by the disks of the others, until its reason becomes not_applying.
       - alert: GongjiPaymentsStopped
         expr: >-
-          absent(gongji_ready == 1)
-          or avg(gongji_ready) < 0.5
+          ((absent(gongji_ready == 1) or avg(gongji_ready) < 0.5) unless on () count(up{job="gongji"}) == 1)
           or (max(gongji_ready and on (instance) gongji_is_leader == 1
           unless on (instance) gongji_unfit{why="disk_hangs"} > 0) == 0
           and max(gongji_term and on (instance) gongji_is_leader == 1) == max(gongji_term))
@@ -181,10 +181,24 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has damaged files, and cannot mend them"
           next: "gongji status names the file. See that the other nodes run, and check the disk."
+      # Every node reports all offices and provinces. A Prometheus gets the following alerts for the provinces of its own nodes,
+      # or for all provinces if its nodes have the label scope="national".
       - alert: GongjiExportLate
-        expr: min by (office) (gongji_export_age_seconds) > 36 * 3600
+        expr: >-
+          min by (office) (
+          gongji_export_age_seconds{scope="national"}
+          or (label_replace(gongji_export_age_seconds, "province", "$1", "office", "(..).*") and on (province) gongji_node_info)
+          ) > 36 * 3600
         for: 15m
         labels: { severity: warning }
         annotations:
           summary: "The daily export of {{ $labels.office }} has not arrived, so the ledger misses its deaths and moves"
           next: "See the exit code of its gongji load persons --update, and the age of the file: docs/load.md"
+      - alert: GongjiCatchingUp
+        expr: >-
+          max by (province) (gongji_catching_up{scope="national"} or (gongji_catching_up and on (province) gongji_node_info)) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Province {{ $labels.province }} has not caught up after a restore, so its gateways hold cancellations"
+          next: "Enter what was lost, and then report that the province has caught up: docs/catch-up.md"

@@ -6,6 +6,7 @@ tests:
     interval: 1m
     input_series:
       - { series: 'up{job="gongji",instance="a"}', values: '0x30' }
+      - { series: 'up{job="gongji",instance="b"}', values: '1x30' }
       - { series: 'gongji_ready{instance="a"}', values: '0x30' }
       - { series: 'gongji_quorum_spare{instance="a"}', values: '0x30' }
       - { series: 'gongji_term{instance="a"}', values: '1+1x30' }
@@ -214,17 +215,43 @@ tests:
         eval_time: 80m
         exp_samples:
           - { labels: '{alertname="GongjiNoCandidate"}', value: 1 }
-  - name: only the office whose export is late is named
+  - name: the only node of a province is down for five minutes, and then starts for five
     interval: 1m
     input_series:
-      - { series: 'gongji_export_age_seconds{instance="a",office="32"}', values: '140000+60x30' }
-      - { series: 'gongji_export_age_seconds{instance="a",office="41"}', values: '90000+60x30' }
+      - { series: 'up{job="gongji",instance="a"}', values: '1x4 0x4 1x9' }
+      - { series: 'gongji_ready{instance="a"}', values: '1x4 stale _x4 0x4 1x4' }
+    alert_rule_test:
+      - { alertname: GongjiPaymentsStopped, eval_time: 8m, exp_alerts: [] }
+      - { alertname: GongjiPaymentsStopped, eval_time: 13m, exp_alerts: [] }
+  - name: a province hears only of its own late exports and its own catching up
+    interval: 1m
+    input_series:
+      - { series: 'gongji_node_info{instance="a",province="32"}', values: '1x30' }
+      - { series: 'gongji_export_age_seconds{instance="a",office="32"}', values: '90000+60x30' }
+      - { series: 'gongji_export_age_seconds{instance="a",office="320500"}', values: '140000+60x30' }
+      - { series: 'gongji_export_age_seconds{instance="a",office="41"}', values: '140000+60x30' }
+      - { series: 'gongji_catching_up{instance="a",province="32"}', values: '1x24 0x5' }
+      - { series: 'gongji_catching_up{instance="a",province="41"}', values: '1x30' }
     promql_expr_test:
-      - expr: count by (alertname, office) (ALERTS{alertname="GongjiExportLate",alertstate="firing"})
+      - expr: count by (alertname, office, province) (ALERTS{alertname=~"GongjiExportLate|GongjiCatchingUp",alertstate="firing"})
         eval_time: 20m
         exp_samples:
-          - { labels: '{alertname="GongjiExportLate",office="32"}', value: 1 }
-
+          - { labels: '{alertname="GongjiExportLate",office="320500"}', value: 1 }
+          - { labels: '{alertname="GongjiCatchingUp",province="32"}', value: 1 }
+      - { expr: 'ALERTS{alertname="GongjiCatchingUp"}', eval_time: 26m, exp_samples: [] }
+  - name: the national agency hears of all provinces
+    interval: 1m
+    input_series:
+      - { series: 'gongji_node_info{instance="a",scope="national",province="11"}', values: '1x30' }
+      - { series: 'gongji_export_age_seconds{instance="a",scope="national",office="32"}', values: '90000+60x30' }
+      - { series: 'gongji_export_age_seconds{instance="a",scope="national",office="41"}', values: '140000+60x30' }
+      - { series: 'gongji_catching_up{instance="a",scope="national",province="32"}', values: '1x30' }
+    promql_expr_test:
+      - expr: count by (alertname, office, province) (ALERTS{alertname=~"GongjiExportLate|GongjiCatchingUp",alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="GongjiExportLate",office="41"}', value: 1 }
+          - { labels: '{alertname="GongjiCatchingUp",province="32"}', value: 1 }
   - name: a stalled archive
     interval: 1m
     input_series:

@@ -168,8 +168,9 @@ async fn metrics_are_published_and_those_in_alerts_and_dashboard_exist() {
     let metrics = get_secure(&nation, &node, "/metrics", "").await;
     assert!(metrics.body.contains("gongji_export_age_seconds{office=\"32\"} 1"), "{}", metrics.body);
     assert!(metrics.head.contains("application/openmetrics-text") && metrics.body.ends_with("# EOF\n"));
-    let known: BTreeSet<&str> =
-        metrics.body.lines().filter_map(|line| line.split([' ', '{']).next()).collect();
+    // Only a restored ledger has a series of the last one.
+    let names = metrics.body.lines().filter_map(|line| line.split([' ', '{']).next());
+    let known: BTreeSet<&str> = names.chain(["gongji_catching_up"]).collect();
     published::check("metrics", metrics.body.lines().filter(|line| !line.starts_with('#')).map(labelled));
     let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/monitoring");
     for file in ["alerts.yml", "dashboard.json"] {
