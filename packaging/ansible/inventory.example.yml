@@ -32,8 +32,13 @@ gateways:
     gongji_gateway_files:
       secrets/person.key: person.key
       secrets/H32050000001: H32050000001.secret
+      tls/platform-ca.crt: platform-ca.crt
     gongji_gateway_settings: |
-      upstream = "http://10.0.32.9:8080"
+      # Behind a proxy that has the TLS, replace these two lines by: plain = true
+      tls_cert_file = "/etc/gongji/gateway/tls/server.crt"
+      tls_key_file = "/etc/gongji/gateway/tls/server.key"
+      upstream = "https://10.0.32.9:8443"
+      upstream_ca_file = "/etc/gongji/gateway/tls/platform-ca.crt"
       person_key_file = "/etc/gongji/gateway/secrets/person.key"
       [institution.H32050000001]
       signature = "tif"
@@ -42,11 +47,14 @@ gateways:
 bridges:
   hosts: { host2: {} }
   vars:
+    gongji_bridge_files:
+      tls/book-ca.crt: book-ca.crt
     gongji_bridge_settings: |
       [book]
-      url = "http://10.0.32.9:8080/gongji"
-      # In production, use https:// with ca_file, cert_file and key_file instead.
-      plain = true
+      url = "https://10.0.32.9:8443/gongji"
+      ca_file = "/etc/gongji/bridge/tls/book-ca.crt"
+      cert_file = "/etc/gongji/bridge/tls/client.crt"
+      key_file = "/etc/gongji/bridge/tls/client.key"
 
 desks:
   hosts: { host2: {} }
@@ -64,6 +72,11 @@ desks:
       name = "李娜"
       office = "320500"
       role = "counter"
+      # Each clerk needs an approver, as for gifts above 5000.00.
+      [staff."zhao.lei"]
+      name = "赵磊"
+      office = "32"
+      role = "approver"
 
 # Hosts with Prometheus. They get /etc/prometheus/gongji/prometheus.yml, with the alerts.
 monitors:

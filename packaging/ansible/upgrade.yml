@@ -1,4 +1,5 @@
-# Installs the inventory's package, and restarts one service at a time. It stops at the first one that is not healthy.
+# Installs the inventory's package with the settings of gateways, bridge and desk, and restarts one service at a time. It stops
+# at the first one that is not healthy.
 - name: Check the inventory
   ansible.builtin.import_playbook: check.yml
 
@@ -41,6 +42,9 @@
     - name: Install the package
       ansible.builtin.import_tasks: tasks/package.yml
 
+    - name: Write the settings
+      ansible.builtin.import_tasks: tasks/settings.yml
+
     - name: Start the gateway
       ansible.builtin.import_tasks: tasks/start.yml
 
@@ -56,6 +60,9 @@
     - name: Install the package
       ansible.builtin.import_tasks: tasks/package.yml
 
+    - name: Write the settings
+      ansible.builtin.import_tasks: tasks/settings.yml
+
     - name: Start the bridge
       ansible.builtin.import_tasks: tasks/start.yml
 
@@ -70,6 +77,9 @@
   tasks:
     - name: Install the package
       ansible.builtin.import_tasks: tasks/package.yml
+
+    - name: Write the settings
+      ansible.builtin.import_tasks: tasks/settings.yml
 
     - name: Start the desk
       ansible.builtin.import_tasks: tasks/start.yml

@@ -3,12 +3,15 @@
 
 parties.py serve        a platform, and a book with one account of 10,000 yuan. GET /spent tells its spent fen
 parties.py pay COUNT    a hospital settles so many bills with 0.10 yuan of aid, or until the file `stop` exists
+
+The servers speak TLS at port 8443, and plain HTTP at 8080. The hospital speaks TLS if gateways.crt has the gateways' certificates.
 """
 
 import hashlib
 import http.client
 import itertools
 import json
+import ssl
 import sys
 import threading
 import time
@@ -88,6 +91,9 @@ def send(gateway: str, message: str) -> Any:
     signature = hashlib.sha256(f"{now}{secret}{nonce}{now}".encode()).hexdigest()
     signed = {"paasid": HOSPITAL, "timestamp": now, "nonce": nonce, "signature": signature}
     connection = http.client.HTTPConnection(gateway, 7704, timeout=60)
+    if Path("gateways.crt").exists():
+        tls = ssl.create_default_context(cafile="gateways.crt")
+        connection = http.client.HTTPSConnection(gateway, 7704, timeout=60, context=tls)
     connection.request("POST", "/fsi/api", message, {f"x-tif-{name}": str(value) for name, value in signed.items()})
     return json.load(connection.getresponse())
 
@@ -106,8 +112,17 @@ def pay(number: int) -> None:
     time.sleep(0.1)
 
 
-if sys.argv[1] == "serve":
+def serve() -> None:
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain("parties.crt", "parties.key")
+    secure = ThreadingHTTPServer(("10.0.32.9", 8443), Handler)
+    secure.socket = tls.wrap_socket(secure.socket, server_side=True)
+    threading.Thread(target=secure.serve_forever, daemon=True).start()
     ThreadingHTTPServer(("10.0.32.9", 8080), Handler).serve_forever()
+
+
+if sys.argv[1] == "serve":
+    serve()
 time.sleep(1)  # The last run may have used the message ids of this second.
 for bill in itertools.takewhile(lambda _: not Path("stop").exists(), range(int(sys.argv[2]))):
     pay(bill)

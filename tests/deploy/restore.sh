@@ -18,6 +18,9 @@ play 11 deploy
 follow 11 'gongji scheme start'
 follow 32 'cp .*inventory.example.yml'
 certify 32
+for host in 32.1 32.2; do self_signed $host host$host/etc/gongji/gateway/tls/server; done
+cat host32.?/etc/gongji/gateway/tls/server.crt >gateways.crt
+self_signed 32.2 host32.2/etc/gongji/bridge/tls/client
 refused 32 deploy 'gongji cluster add-learner --wait 32000001=10.0.32.1:7700,10.0.32.1:7701'
 follow 11 'gongji cluster add-learner'
 play 32 deploy
@@ -41,6 +44,8 @@ if type promtool >/dev/null; then
   sed "s|/etc/|$PWD/host32.2/etc/|" host32.2/etc/prometheus/gongji/prometheus.yml >prometheus.yml
   promtool check config prometheus.yml | grep '4 rule files'
 fi
+[ "$(grep -l 'scope: national' host*/etc/prometheus/gongji/prometheus.yml)" = host11.4/etc/prometheus/gongji/prometheus.yml ] ||
+  fail "the national Prometheus, and no other, must watch all provinces"
 sed -i 's/32000001/32000009/' 32/inventory.yml
 refused 32 deploy 'does not have the data of node 32000009'
 sed -i 's/32000009/32000001, gongji_voter: true/' 32/inventory.yml
@@ -100,8 +105,6 @@ archive 11.4
 step "the cluster is restored"
 destroy 11.1
 on 32.1 systemctl disable --now gongji
-sed -i '/upstream = /a\      hold_cancellations = ["*"]' 32/inventory.yml
-play 32 gateways
 boot 11.1 "$image"
 renumber() {
   sed -i "s/${1}00000/${1}00001/" "$1/inventory.yml"
@@ -124,6 +127,7 @@ for office in 32 41; do
   play $office deploy
 done
 wait_for has_metric 32.1 'gongji_quorum_spare 1'
+wait_for has_metric 32.1 'gongji_catching_up{province="32"} 1'
 check_books
 for host in 11.1 32.1 41.1; do wait_for is_revoked $host; done
 pay 4

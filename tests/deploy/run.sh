@@ -50,7 +50,7 @@ wait_for() { # command...: waits until it succeeds, for two minutes at most
   done
 }
 in_manual() { # beginning: prints the command that begins so
-  grep --max-count=1 -- "^$1" <(sed -z 's/\\\n//g' "$source/docs/deploy.md") || fail "the manual has no command: $1"
+  grep --max-count=1 -- "^$1" <(sed -z 's/\\\n//g; s/\n  */\n/g' "$source/docs/deploy.md") || fail "the manual has no command: $1"
 }
 at() ( # office, command: runs it in the folder of that office, with its SSH key
   cd "$1"
@@ -98,6 +98,12 @@ client() { # folder, name...
   gongji cert request "$2" --out "$1" && gongji cert sign "$1"/*.csr "${@:2}" && cp ca/ca.crt "$1"
 } >/dev/null 2>&1
 
+self_signed() { # host, the files without their endings
+  mkdir -p "$(dirname "$2")"
+  openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=$1" -addext "subjectAltName=IP:10.0.$1" \
+    -addext basicConstraints=CA:FALSE -keyout "$2.key" -out "$2.crt" 2>/dev/null
+}
+
 # Makes the authority, and the files that Jiangsu's inventory names.
 prepare() { # the host of the desk
   follow . 'gongji cert ca'
@@ -107,9 +113,9 @@ prepare() { # the host of the desk
   echo made-up-token >H32050000001.secret
   cp person.key H32050000001.secret 32/
   cp ca/ca.crt 32/staff-ca.crt
-  mkdir -p "host$1/etc/gongji/desk/tls"
-  openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=desk \
-    -keyout "host$1/etc/gongji/desk/tls/server.key" -out "host$1/etc/gongji/desk/tls/server.crt" 2>/dev/null
+  cp parties.crt 32/platform-ca.crt
+  cp parties.crt 32/book-ca.crt
+  self_signed "$1" "host$1/etc/gongji/desk/tls/server"
   client others auditor
 }
 
@@ -136,6 +142,7 @@ export LC_ALL=C.UTF-8
 export ANSIBLE_SSH_COMMON_ARGS="-o UserKnownHostsFile=$PWD/known-hosts"
 export GONGJI_ADDR=10.0.32.1:7701 GONGJI_CERTS=$PWD/others
 start_network
+self_signed 32.9 parties
 "$source/tests/deploy/parties.py" serve 2>/dev/null &
 # shellcheck source=/dev/null
 . "$source/tests/deploy/$scenario.sh"

@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2154
-# The scenario `upgrade` of run.sh. Its inventory is the example of the last release, of which only the package changes.
+# The scenario `upgrade` of run.sh. Its inventory is the example of the last release, with three voters and backups of its own.
 old() { released/usr/bin/gongji "$@"; }
-settings() { cat host32.?/etc/gongji/{node,gateway,bridge,desk}.toml host32.?/etc/default/gongji* 2>/dev/null | cksum || true; }
+settings() { cat host32.?/etc/gongji/{node,bridge}.toml host32.?/etc/default/gongji* 2>/dev/null | cksum || true; }
 runs_old_program() { grep -q 'gongji.*deleted' <<<"$(on "$1" sh -c 'ls -l /proc/[0-9]*/exe' 2>/dev/null)"; }
 
 # The nation opens two areas, and a daughter gives her father 5,000 yuan in the app.
@@ -30,6 +30,9 @@ client everybody national province/32 platform operator
 export GONGJI_ADDR=10.0.32.1:7701,10.0.32.2:7701,10.0.32.3:7701 GONGJI_CERTS=$PWD/everybody
 PLAYBOOKS=${PLAYBOOKS/installed/released}
 follow 32 'cp .*inventory.example.yml'
+sed -i '/gongji_join/d; s/gongji_found: false/gongji_found: true/; s/{ host2: {} }/{ host3: {} }/; s/host2: { ansible_host: 10.0.32.2 }/host2: {}/
+  /gongji_node: 32000001/a\    host2: { ansible_host: 10.0.32.2, gongji_node: 32000002 }\n    host3: { ansible_host: 10.0.32.3, gongji_node: 32000003 }
+  /^gateways:/i backups: { hosts: { host4: { ansible_host: 10.0.32.4 } } }' 32/inventory.yml
 certify 32
 play 32 deploy
 PLAYBOOKS=${PLAYBOOKS/released/installed}
@@ -47,7 +50,7 @@ on 32.3 systemctl start gongji
 step "upgrade the nodes alone, and finalize"
 sed -i.whole '/^gateways:/,$d' 32/inventory.yml
 play 32 upgrade
-gongji upgrade finalize
+gongji upgrade finalize --person-key person.key
 for host in 32.{1..3}; do runs_old_program "$host" || fail "host $host has no old program to try"; done
 old send set-quota --caller "person:$DAUGHTER" --relation "$RELATION" --amount 1000
 gongji send revise-bill --caller institution:H32050000001 --bill B1 --revision 1 --beneficiary "$FATHER" --amount 0.10
@@ -70,6 +73,10 @@ step "upgrade the rest"
 pay 40000 &
 hospital=$!
 mv 32/inventory.yml.whole 32/inventory.yml
+refused 32 upgrade 'plain = true'
+sed -i '/upstream = /a\      plain = true' 32/inventory.yml
+refused 32 upgrade 'nobody can approve'
+sed -i '/role = "counter"/a\      [staff."zhao.lei"]\n      office = "32"\n      role = "approver"' 32/inventory.yml
 play 32 upgrade
 for host in 32.{1..3}; do ! runs_old_program "$host" || fail "host $host runs an old program"; done
 [ "$(settings)" = "$before" ] || fail "the settings have changed"

@@ -17,6 +17,12 @@
   check_mode: false
   changed_when: false
 
+# A new version may refuse the settings with which the old one runs.
+- name: Check the settings before the restart of the {{ program.kind }}
+  ansible.builtin.command: "{{ program.check | default('') | replace('%s', '/etc/gongji/' ~ program.kind ~ '.toml') }}"
+  changed_when: false
+  when: program.check is defined and 'outdated' in running.stdout_lines
+
 - name: Wait until the cluster keeps its quorum without this node
   ansible.builtin.command: "{{ as_operator }} status --output json --addr {{ hostvars[inventory_hostname].address }}:7701"
   delegate_to: "{{ operator_host }}"
