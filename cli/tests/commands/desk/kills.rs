@@ -147,6 +147,7 @@ async fn each_item_is_done_once_although_the_desk_and_the_leader_are_killed() {
     let mut cluster = start_nodes(folder.path()).await;
     let client = cluster.client(0).within(HANG_TIMEOUT);
     setup::submit(&client, None, workload::register(SUZHOU), &[]).await.expect("an area");
+    setup::submit(&client, None, vec![workload::keep_in_ledger("32")], &[]).await.expect("a choice");
     let plan = Plan {
         areas: vec![SUZHOU],
         families: COUNTERS,
