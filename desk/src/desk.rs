@@ -92,12 +92,10 @@ impl Desk {
     /// A file cannot be used, or the certificate for the ledger is not this desk's.
     pub fn check(settings: &Settings, keyring: Option<&Keyring>) -> Result<Vec<String>, CliError> {
         let credentials = Credentials::read(settings)?;
+        settings.require_approvers()?;
         let mut warnings = Vec::new();
         if settings.staff.is_empty() {
             warnings.push(tr!("nobody can work at this desk, because it has no section [staff.LOGIN]"));
-        }
-        if credentials.personal.as_ref().is_some_and(|personal| personal.has_only_foreign_lists) {
-            warnings.push(tr!("certificates.crl_file has no list of the authorities in ca_file, so the certificates that they have issued themselves are refused"));
         }
         let Some(keyring) = keyring else { return Ok(warnings) };
 
@@ -151,7 +149,7 @@ impl Desk {
         match new {
             Ok((mut credentials, pending)) => {
                 credentials.staff.retain(|_, clerk| self.settings.office.contains(clerk.office));
-                credentials.revoked.extend(self.credentials().revoked.iter().cloned());
+                credentials.revoked.keep(&self.credentials().revoked);
                 if let Err(error) =
                     i18n::in_english(|| self.workflow.store.merge_revocations(&mut credentials.revoked))
                 {

@@ -82,8 +82,7 @@ async fn a_book_that_has_spent_too_much_differs_although_it_has_frozen_the_right
     let compare_then = [&compare[..], &["--as-of", &index]].concat();
 
     fs::write(&book, format!("person,amount\n{DAUGHTER},101.40\n")).expect("written");
-    let output = secured.run("32", &compare_then).await.done("the books agree");
-    assert!(output.err.contains("only frozen money was compared"), "{output:?}");
+    secured.run("32", &compare_then).await.failed(2, "the file has no column spent");
     fs::write(&book, format!("person,amount,spent\n{DAUGHTER},101.40,98.60\n")).expect("written");
     let output = secured.run("32", &compare_then).await.done("the books agree");
     assert!(!output.err.contains("only frozen money"), "{output:?}");

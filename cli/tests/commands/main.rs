@@ -22,6 +22,7 @@ mod founding;
 mod gateway;
 mod load;
 mod members;
+mod old_cluster;
 mod overview;
 mod owners;
 mod person;

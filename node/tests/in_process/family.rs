@@ -1,6 +1,6 @@
 //! A daughter in Suzhou, her father in Zhengzhou, and the hospital that he goes to.
 
-use crate::single_node::{SingleNode, keep_in_ledger};
+use crate::single_node::SingleNode;
 use client::{Caller, InstitutionKind, Insurance, Kinship, Receipt, Yuan};
 use std::time::Duration;
 
@@ -30,7 +30,9 @@ pub fn today(one: &SingleNode) -> String {
 /// retired.
 pub async fn populate(one: &SingleNode, account: Yuan) {
     let national = one.national();
-    keep_in_ledger(&national, &["32", "34", "41"]).await;
+    for province in ["32", "34", "41"] {
+        drop(one.send(national.set_account_keeping(province, std::time::UNIX_EPOCH, false)).await);
+    }
     for area in [SUZHOU, ZHENGZHOU] {
         one.done(national.register_area(area)).await;
         one.done(national.set_area_open(area, one.now() + Duration::from_secs(1))).await;

@@ -34,7 +34,7 @@ const COLUMNS_HELP: &str = "\
 The file for --theirs has these columns, in any order, with these names or the usual Chinese ones.
   person  the id in the ledger; or, in its place, certno with the number of the certificate, and cert_type
   amount  the money in yuan that the ledger should have: available, reserved and held. It may be named balance or frozen
-  spent   optional, for a province that keeps its own book: the yuan that it has spent for the ledger, less what came back
+  spent   for a province that keeps its own book: the yuan that it has spent for the ledger, less what came back
 
 The exit code is 8 if anything differs.";
 
@@ -126,6 +126,7 @@ pub async fn run(target: &AccountsArgs, args: &CompareArgs) -> Result<Exit, CliE
         person_key::check(key, &client).await?;
     }
     let is_outside = client.province(scope.province()).await?.value.accounts_outside;
+    spent::require_column(&rows, &scope, is_outside)?;
     // A book may have both balances and frozen money. Of an account that is kept outside, the ledger has only the latter.
     let column = if is_outside {
         rows.first_of(&["frozen", "amount", "balance"])

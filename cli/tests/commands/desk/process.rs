@@ -52,7 +52,7 @@ impl DeskProcess {
         let folder = folder.join("desk");
         fs::create_dir_all(&folder).expect("a folder");
         Authority::new(&folder, "web").issue("desk");
-        fs::write(folder.join("person.key"), PERSON_KEY).expect("written");
+        crate::person::write_key(folder.join("person.key"), PERSON_KEY);
         let (key, staff) =
             if office == "32" { ("person_key_file = 'person.key'", JIANGSU) } else { ("", NATION) };
         let settings = format!(

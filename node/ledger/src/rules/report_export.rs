@@ -47,7 +47,9 @@ impl Verb for ReportExport {
         };
         ensure(Some(self.written_at.plus_ms(SAME_DAY_MS)) >= newest, Refusal::EffectiveInPast)?;
         let known = self.digest.and_then(|digest| state.export_files.get((*caller, digest)));
-        ensure(known.is_none_or(|known| Some(*known) >= newest), Refusal::ExportReplaced)?;
+        // An export with the same bytes is a new one only on a later day, and only if no other has come between the two.
+        let is_new = |known: &Stamp| Some(*known) >= newest && self.written_at.day() > known.day();
+        ensure(known.is_none_or(is_new), Refusal::ExportReplaced)?;
 
         // From here on the report must succeed.
         let written_at = self.written_at.min(state.now);

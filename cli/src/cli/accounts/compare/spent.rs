@@ -11,8 +11,8 @@ use client::v1::event::Kind;
 use client::{Client, PostingKind, v1};
 use load::PassProgress;
 use load::Scope;
-use load::book::Book;
 use load::book::cells::PERSON;
+use load::book::{Book, BookRows};
 use load::sorter::{ExternalSorter, SortRow};
 use serde_json::json;
 use spreadsheet::yuan;
@@ -173,6 +173,15 @@ impl SpentSums {
     }
 }
 
+/// Refuses the export of a whole book that lacks the column. An area cannot compare it.
+pub fn require_column(rows: &BookRows, scope: &Scope, is_outside: bool) -> Result<(), CliError> {
+    if is_outside && scope.is_province() && !rows.has(COLUMN) {
+        let what = tr!("the file has no column spent, so a payment that was booked twice would go unnoticed");
+        return Err(CliError::usage(what).next(tr!("export what each account has spent for the ledger, too")));
+    }
+    Ok(())
+}
+
 /// The name of the difference for people.
 pub fn label() -> String {
     tr!("other amount spent")
@@ -202,5 +211,5 @@ fn spent_by(event: &v1::FeedEvent, posting: &v1::Posting) -> Result<i128, CliErr
 
 fn changeover_error(index: u64) -> CliError {
     CliError::usage(tr!("the keeper of the accounts has changed since index {index}", index))
-        .next(tr!("export the book again, or compare it without the column spent"))
+        .next(tr!("export the book again"))
 }
