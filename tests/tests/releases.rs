@@ -225,6 +225,32 @@ fn the_backup_of_every_release_can_be_restored_with_its_log() {
     });
 }
 
+#[test]
+fn the_receipts_the_export_and_the_statements_of_0_1_0_can_be_read() {
+    run(async |seed| {
+        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("releases/files/0.1.0");
+        let file = |name: &str| folder.join(name).display().to_string();
+        let exits_with = |code, arguments: &[&str]| {
+            let output = program::run(arguments, b"");
+            assert_eq!(output.code, Some(code), "{arguments:?}: {output:?}");
+        };
+        for proof in ["receipt.tlog-proof", "october.head"] {
+            exits_with(0, &["verify", &file(proof), "--witnesses", &file("witnesses")]);
+        }
+        exits_with(0, &["ledger", "verify", &file("journal.jsonl"), "--certs", &file("")]);
+        for page in ["details", "summary"] {
+            let page = file(&format!("gongji-2026-10-32-{page}.csv"));
+            exits_with(0, &["statement", "diff", &page, &page]);
+        }
+
+        // The marks can be read, but this ledger has not closed their month.
+        let scenario = Scenario::start(seed, SINGLE_NODE).await;
+        let marked = scenario.cluster.path().join("marked.xlsx").display().to_string();
+        fs::copy(file("gongji-2026-10-32-marked.xlsx"), &marked).expect("copied");
+        exits_with(4, &["statement", "submit", &marked, "--addr", &scenario.cluster.address(0)]);
+    });
+}
+
 /// Released programs stop at such a request in the log, whoever has sent it.
 #[test]
 fn a_refused_request_for_newer_rules_stays_out_of_the_log() {

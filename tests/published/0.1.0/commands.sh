@@ -88,26 +88,16 @@ run 0 gongji audit
 run 0 gongji trail data
 run 0 gongji upgrade status
 
-# Files that are written today, and those that 0.1.0 has written.
+# Files that are written today. tests/releases/files has those that 0.1.0 has written.
 run 0 gongji witnesses --out witnesses
 run 0 gongji receipt "$payment" --out new.tlog-proof
 run 0 gongji verify new.tlog-proof --witnesses witnesses
-run 0 gongji verify "$files/receipt.tlog-proof" --witnesses "$files/witnesses"
-run 0 gongji verify "$files/october.head" --witnesses "$files/witnesses"
-run 0 gongji ledger verify "$files/journal.jsonl" --certs "$files"
 run 0 gongji ledger export --seals --out journal.jsonl
 cp journal.jsonl out
 has '^{"index":"[0-9]*","place":[0-9]*,"stamp":"[^"]*+08:00","caller":"institution:.*"transaction":{.*"outcome":"OUTCOME_DONE","events":\[' \
   '"outcome":"OUTCOME_REFUSED","reason":"REASON_NOT_COVERED"' '^{"check":{"cluster":"[^"]*","from":"1","until":"[0-9]*","lines":"'
 run 0 gongji statement build "$month" --province 32 --open --out statements
 run 0 gongji statement diff "statements/gongji-$month-32-open-details.csv" "statements/gongji-$month-32-open-details.csv"
-for page in details summary; do
-  old=$files/gongji-2026-10-32-$page.csv
-  run 0 gongji statement diff "$old" "$old"
-done
-# The marks can be read, but this ledger has not closed their month.
-cp "$files/gongji-2026-10-32-marked.xlsx" marked.xlsx
-run 4 gongji statement submit marked.xlsx
 mkdir -p backup
 run 0 gongji backup save --out backup
 run 0 gongji backup verify --from backup
