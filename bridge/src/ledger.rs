@@ -109,7 +109,7 @@ pub fn ledger_error(error: Error) -> BridgeError {
         }
         Error::Rejected { code: Code::PermissionDenied | Code::Unauthenticated, .. }
         | Error::Certificates { .. } => with_exit(Exit::NotAllowed)
-            .next(message!("gongji cert show FOLDER, with the folder of ledger.certs")),
+            .next(message!("as the bridge's user: gongji cert show FOLDER, with the folder of ledger.certs")),
         Error::Rejected { code: Code::Unimplemented, .. } => {
             BridgeError::new(Exit::WrongState, message!("the nodes are older than this bridge"))
                 .next(message!("upgrade the nodes first"))

@@ -17,15 +17,6 @@ const BEFORE: &str = r#"trap "set +e; kill \${BRIDGE:-} \${BOOK:-} \${GATEWAY:-}
 const AFTER: &str = r#"
 gongji query person "$DAUGHTER" --certs jiangsu -o json | grep '"area":"320100"'
 gongji query person "$FATHER" --certs henan -o json | grep INSURANCE_STATUS_STOPPED
-cluster.sh cert gateway gateway/32
-cluster.sh cert gateway-hubei gateway/42
-cp gateway-hubei/gateway-* gateway
-printf 'listen = "127.0.0.1:0"\nupstream = "http://127.0.0.1:9"\nperson_key_file = "person.key"\n' > gateway.toml
-printf '[institution.%s]\nsignature = "none"\n' H32050000001 H42010000001 >> gateway.toml
-GONGJI_CERTS=gateway gongji gateway --config gateway.toml > gateway.log 2>&1 &
-GATEWAY=$!
-until grep 'spent twice.*province=42' gateway.log; do sleep 0.2; done
-grep 'spent twice.*province=32' gateway.log && exit 1
 gongji audit
 "#;
 

@@ -133,7 +133,8 @@ impl Country {
 
     async fn finalize(&mut self) {
         let level = self.known_level().await;
-        let said = self.newer.operate(&self.nation, &["upgrade", "finalize"]).await;
+        let key = self.nation.path().join("person.key").display().to_string();
+        let said = self.newer.operate(&self.nation, &["upgrade", "finalize", "--person-key", &key]).await;
         assert!(said.contains(&format!("rules of level {level} are in force")), "{said}");
         self.announce_rules(level);
         self.work("the upgrade is finished").await;

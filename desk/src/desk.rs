@@ -66,6 +66,7 @@ impl Desk {
         console_files: Option<PathBuf>,
     ) -> Result<Desk, CliError> {
         let mut credentials = Credentials::read(settings)?;
+        runtime::require_owner(&settings.data_dir)?;
         let store = Store::open(&settings.data_dir, settings.office)?;
         store.merge_revocations(&mut credentials.revoked)?;
         Ok(Desk {

@@ -80,6 +80,7 @@ async function scheme() {
   submit(
     ...['320500', '410100'].flatMap(area => [national('register_area', { area }), national('set_area_open', { area, from })]),
     jiangsu('set_account_keeping', { province: '32', effective: from, outside: true, application_seconds: 86_400 }),
+    henan('set_account_keeping', { province: '41', effective: '2020-01-01T00:00:00Z', outside: false }),
     henan('register_institution', { institution: HOSPITAL, kind: 'INSTITUTION_KIND_HOSPITAL', area: '410100', wallet_open: true }));
   setClock(NOON);
   while (Date.parse(JSON.parse(gongji('status', '-o', 'json')).time) < NOON) await pause(100);

@@ -12,12 +12,13 @@ export const HIDDEN_PATHS = {
   'They are whole books, which commands write into files and compare.': `/v1/institutions/{institution}/days/{day}
     /v1/areas/{area}/days/{day} /v1/months/{month}/movements /v1/statistics/{until} /v1/areas/{area}/accounts
     /v1/provinces/{province}/accounts /v1/provinces/{province}/book-accounts`,
+  'They serve gateways, loads and operators.': '/v1/person-keys /v1/restore',
   'Supervisors read it at the desk.': '/v1/months/{month}/risks /v1/months/{month}/aid',
   'Auditors ask for senders with `gongji query decisions`.': '/v1/decisions /v1/decisions/{decision}',
 };
 
 export const HIDDEN_FIELDS = {
-  'A page names one log index and the time of the node, and not those of each answer.': `ReplyHeader.node,ledger_time
+  'A page names one log index and the time of the node, and not those of each answer.': `ReplyHeader.node,ledger_time,restored_at,lost_after
     GetPersonResponse.header GetRelationResponse.header GetRefundResponse.header GetCaseResponse.header GetPolicyResponse.header
     GetFundResponse.header GetPeriodResponse.header ListPaymentsResponse.header ListRelationsResponse.header
     ListGrantsResponse.header ListApplicationsResponse.header ListBookingsResponse.header ListPositionsResponse.header
@@ -32,7 +33,7 @@ export const HIDDEN_FIELDS = {
   'The list of what was added to quotas has these times.': 'Account.raised_on,raises Relation.raised_at',
   'The desk names a clerk and writes a slip with them.': 'Grant.decision RetainedMoney.relation',
   'The pages name the area into which an office was merged. `gongji query person` has the office.': 'Person.office Account.office',
-  'With them, `gongji reenter` decides whether a restore has lost a bill.': 'FindPaymentResponse.lost_after,is_revised',
+  'With them, `gongji reenter` decides whether a restore has lost a bill.': 'FindPaymentResponse.lost_after,is_revised,may_be_lost',
   'Its reference finds a booking.': 'Booking.area,position',
   'The use, the reasons for cash and the steps of the payment say the same.':
     'Payment.premium,own_skipped,reason_text,reinstated RefundRecord.partial RefundPart.quota',
@@ -62,7 +63,7 @@ export const HIDDEN_FIELDS = {
   'They serve the libraries.': 'ServerInfoResponse.version,batch_max,message_bytes_max,instance,ledger,applied_index,witness_key,rule_level',
   'It concerns the founding of a cluster, and `gongji status` names the command that is missing.': 'StatusResponse.scheme_not_started',
   'Operators get them from `gongji status`. The pages show the warnings and the fitness that follow from them.': `Margin.unfit
-    StatusResponse.cluster,term,ledger,rule_level,provinces_without_fund Member.node,peer_address
+    StatusResponse.cluster,term,ledger,rule_level,provinces_without_fund,catching_up Member.node,peer_address
     NodeStatus.term,committed_index,leader,changing,ledger_ahead_ms,known_rule_level,applied_a_minute,commit,left_behind
     NodeStatus.scrubbed_percent,scrubbed_at,repairs`,
 };

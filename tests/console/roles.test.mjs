@@ -98,6 +98,7 @@ async function family() {
   const donors = [DAUGHTER, SON, BROTHER], from = new Date(FIRST - DAY_MS / 2).toISOString();
   submit(
     ...['320500', '410100'].flatMap(area => [{ ...national, register_area: { area } }, { ...national, set_area_open: { area, from } }]),
+    { ...jiangsu, set_account_keeping: { province: '32', effective: '2020-01-01T00:00:00Z', outside: false } },
     { ...national, adjust_prepayment: { province: '32', size: '5000.00' } },
     { ...jiangsu, fund_prepayment: { province: '32', amount: '400.00' } },
     { caller: { province: '41' },

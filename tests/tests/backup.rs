@@ -24,8 +24,8 @@ const PAGE: &str = concat!(
 const NEW_CLUSTER: &str = "Start the new cluster";
 const PERSON: &str = "6f9619ff-8b86-4011-b42d-00c04fc964ff";
 /// Two equal lines are two transactions.
-const CREDITS: &str = r#"{"caller":{"agency":"320500"},"credit_account":{"person":"PERSON","amount":"7.00","period":"2026-12"}}
-{"caller":{"agency":"320500"},"credit_account":{"person":"PERSON","amount":"7.00","period":"2026-12"}}
+const CREDITS: &str = r#"{"caller":{"agency":"320500"},"book_credit":{"person":"PERSON","amount":"7.00","kind":"CREDIT_KIND_INTEREST","reference":"A"}}
+{"caller":{"agency":"320500"},"book_credit":{"person":"PERSON","amount":"7.00","kind":"CREDIT_KIND_INTEREST","reference":"B"}}
 "#;
 const TIMEOUT: Duration = Duration::from_secs(60);
 const VOTERS: [&str; 3] = ["10.0.11.1", "10.0.32.1", "10.0.41.1"];

@@ -63,6 +63,7 @@ pub struct PersonKeyArgs {
 pub fn run(command: PersonCommand) -> Result<Exit> {
     match command {
         PersonCommand::NewKey { out } => {
+            runtime::require_owner(&out)?;
             let write_error = |cause| {
                 CliError::new(Exit::InputOutput, tr!("cannot write {}", out.display())).because(cause)
             };

@@ -1,4 +1,4 @@
-//! Jiangsu's own book of personal accounts, with the four calls of `docs/bridge.md`. A province builds this part itself.
+//! Jiangsu's own book of personal accounts, with the four calls of `docs/bridge-calls.md`. A province builds this part itself.
 //!
 //! It lives in memory. Everybody who is asked for has an account, so that visitors can enrol donors of their own.
 

@@ -82,7 +82,7 @@ impl Hospital {
         self.transact(CANCEL, &self.new_msgid(), json!({"psn_no": card, "setl_id": setl_id})).await
     }
 
-    /// Sends a message. If its outcome is unknown, it is reversed, as `docs/gateway.md` demands.
+    /// Sends a message. If its outcome is unknown, it is reversed, as `docs/gateway-sandbox.md` demands.
     async fn transact(&self, infno: &str, msgid: &str, data: Value) -> Result<Option<Bill>, CliError> {
         if let Some(answer) = self.send(infno, msgid, &data).await {
             let info = &answer["output"]["setlinfo"];

@@ -77,7 +77,7 @@ pub fn unusable_certificates(error: &client::Error) -> CliError {
         _ if !folder.exists() => tr!("--certs DIR; `gongji cert --help` explains how to get certificates"),
         cause if cause.contains("chmod 600") => cause.split(": ").last().unwrap_or_default().into(),
         cause if cause.starts_with("ca.crt") => tr!("copy ca.crt, the certificate of the authority, into {place}", place),
-        cause if cause.contains("os error 13") => tr!("ls -l {place}; run the command as the user who may read the files", place),
+        cause if cause.contains("os error 13") => tr!("run the command as the owner of {place}, and give that user all files in it: sudo chown -R --reference={place} {place}", place, place, place),
         cause if cause.starts_with("there is no certificate") => {
             tr!("put the certificate that the authority sent back beside its key; for a first one: gongji cert request NAME")
         }

@@ -1,7 +1,7 @@
 //! `gongji scheme key`: records the fingerprints of the pseudonymisation keys in the ledger.
 
 use crate::cli_error::{CliError, Exit};
-use crate::person_key::read_key;
+use crate::person_key::{read_key, read_new_key};
 use crate::remote::connect::Nodes;
 use crate::show;
 use client::{Caller, Client, Outcome};
@@ -25,6 +25,12 @@ pub(super) async fn run(args: &KeyArgs) -> Result<Exit, CliError> {
     if !recorded.is_empty() && !keys.iter().any(|key| recorded.contains(&key.fingerprint())) {
         return Err(CliError::new(Exit::Refused, tr!("the ledger has another pseudonymisation key"))
             .next(tr!("to change the key, first name both files: gongji scheme key OLD NEW")));
+    }
+    // The first key may be in use already, however short it is.
+    for (path, key) in args.keys.iter().zip(&keys) {
+        if !recorded.is_empty() && !recorded.contains(&key.fingerprint()) {
+            read_new_key(path)?;
+        }
     }
     record(&client, &keys).await?;
     Ok(Exit::Done)

@@ -3,7 +3,7 @@
 use super::Provinces;
 use super::key::{self, demand_done};
 use crate::cli_error::{CliError, Exit};
-use crate::person_key::read_key;
+use crate::person_key::{read_key, read_new_key};
 use crate::remote::connect::{Nodes, connect};
 use crate::remote::effective::EffectiveTime;
 use crate::show;
@@ -78,7 +78,8 @@ pub(super) async fn run(args: &StartArgs) -> Result<Exit, CliError> {
 async fn missing_key(client: &Client, path: Option<&Path>) -> Result<Option<PersonKey>, CliError> {
     let recorded = client.person_keys().await?.value;
     let is_missing = recorded.is_required && recorded.fingerprints.is_empty();
-    match path.map(read_key).transpose()? {
+    let read = if is_missing { read_new_key } else { read_key };
+    match path.map(read).transpose()? {
         key @ Some(_) if is_missing => Ok(key),
         None if is_missing => {
             Err(CliError::usage(tr!("the ledger does not know the pseudonymisation key yet"))

@@ -195,8 +195,11 @@ async fn a_province_with_its_own_book_loads_only_frozen_money() {
         check_reasons(&report, &["REFERENCE_USED"]);
     }
     secured.run("32", &["query", "booking", "320500", "DJ-1"]).await.done("funding").done("400.00");
-    fs::write(secured.path("book.csv"), "证件号码,余额,冻结金额,累计支出\nTEST-1,1000,400,0\nTEST-7,55,0,0\n")
-        .expect("written");
+    fs::write(
+        secured.path("book.csv"),
+        "证件号码,余额,冻结金额,累计支出\nTEST-1,1000,400,0\nTEST-7,55,0,0\n",
+    )
+    .expect("written");
     let compare =
         ["accounts", "compare", "--theirs", &secured.path("book.csv"), "--person-key", &secured.path("key")];
     secured.run("32", &compare).await.done("the books agree");

@@ -41,7 +41,7 @@ programs:
     certs: /etc/gongji/gateway
     holder: "gateway/{{ gongji_province }}"
     stem: "gateway-{{ gongji_province }}"
-    check: gongji gateway --check --certs /etc/gongji/gateway --addr {{ ledger_addresses | join(',') }} --config %s
+    check: gongji gateway --check --certs /etc/gongji/gateway --config %s
     monitor_port: 7706
     health: readyz
   bridges:

@@ -23,6 +23,7 @@
     group: "{{ program.unit }}"
     mode: "0640"
     validate: "{{ program.check | default(omit) }}"
+  environment: { GONGJI_ADDR: "{{ ledger_addresses | join(',') }}" }
 
 - name: Name the nodes for the {{ program.kind }}
   ansible.builtin.lineinfile:

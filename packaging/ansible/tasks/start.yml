@@ -20,6 +20,7 @@
 # A new version may refuse the settings with which the old one runs.
 - name: Check the settings before the restart of the {{ program.kind }}
   ansible.builtin.command: "{{ program.check | default('') | replace('%s', '/etc/gongji/' ~ program.kind ~ '.toml') }}"
+  environment: { GONGJI_ADDR: "{{ ledger_addresses | join(',') }}" }
   changed_when: false
   when: program.check is defined and 'outdated' in running.stdout_lines
 

@@ -67,7 +67,7 @@ pub enum Reason {
     EffectiveInPast = 303,
     /// A day that must have come is in the future.
     DateInFuture = 314,
-    /// The office has loaded this file before, and a newer export since.
+    /// The office has loaded this file before: on the same day, or before a newer export.
     ExportReplaced = 317,
     /// An opening ends before it starts.
     PeriodEmpty = 304,
@@ -3509,7 +3509,7 @@ pub struct ReportExport {
     #[prost(message, optional, tag = "1")]
     pub written_at: ::core::option::Option<::prost_types::Timestamp>,
     /// A hash of the file, as 32 hexadecimal digits. The report is refused if the office has reported this file
-    /// before, and a newer export since. Needs rule level 9.
+    /// on the same day, or before a newer export. Needs rule level 9.
     #[prost(string, optional, tag = "2")]
     pub digest: ::core::option::Option<::prost::alloc::string::String>,
 }
@@ -19209,7 +19209,7 @@ pub mod cluster_client {
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Cluster", "Demote"));
             self.inner.unary(req, path, codec).await
         }
-        /// Removes a learner from the cluster for good. Its id is never used again.
+        /// Removes a learner from the cluster for good. Its id is never used again. Repeating it succeeds.
         pub async fn remove(
             &mut self,
             request: impl tonic::IntoRequest<super::RemoveRequest>,
@@ -19582,7 +19582,7 @@ pub mod cluster_server {
             &self,
             request: tonic::Request<super::DemoteRequest>,
         ) -> std::result::Result<tonic::Response<super::DemoteResponse>, tonic::Status>;
-        /// Removes a learner from the cluster for good. Its id is never used again.
+        /// Removes a learner from the cluster for good. Its id is never used again. Repeating it succeeds.
         async fn remove(
             &self,
             request: tonic::Request<super::RemoveRequest>,

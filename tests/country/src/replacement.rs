@@ -1,4 +1,4 @@
-//! A province loses its node, and replaces it as `docs/backup.md` says. The tills go on, and no bill may miss its aid.
+//! A province loses its node, and replaces it as `docs/replace-node.md` says. The tills go on, and no bill may miss its aid.
 
 use crate::country::Country;
 use crate::deployment::processes::Processes;

@@ -102,7 +102,7 @@ impl Work<'_> {
             if let Some(reason) = foreseen_refusal(&draft) {
                 return Ending::Foreseen { reason };
             }
-            assert_eq!(draft["needs_approval"], self.team.approver.is_some(), "{draft}");
+            assert!(draft["needs_approval"] == true || self.team.approver.is_none(), "{draft}");
             let id = text(&draft["id"]);
             // Each click takes up to twice as long as the draft, however fast the machine is.
             let clicks = 1 + u32::from(self.team.approver.is_some());
@@ -113,25 +113,23 @@ impl Work<'_> {
                 tokio::time::sleep(delay).await;
                 desk.restart().await;
             };
-            if let (Some(item), ()) = tokio::join!(self.send(desk, id), kill) {
+            if let (Some((item, team)), ()) = tokio::join!(self.send(desk, id), kill) {
                 let results = items(&item["steps"]).iter().map(|step| step["result"].clone()).collect();
-                return Ending::Sent(SentItem {
-                    id: id.into(),
-                    team: self.team,
-                    verb: self.verb.into(),
-                    results,
-                });
+                return Ending::Sent(SentItem { id: id.into(), team, verb: self.verb.into(), results });
             }
         }
         panic!("{MAX_DRAFTS} items in a row were outdated: {request}");
     }
 
-    /// Sends a draft, has it approved, and waits for its outcome. Returns none if it is outdated.
-    async fn send(&self, desk: &Desk, id: &str) -> Option<Value> {
-        let Team { maker, approver } = self.team;
+    /// Sends a draft, has it approved, and waits for its outcome. Returns it with those who had a hand in it, or none if it
+    /// is outdated.
+    async fn send(&self, desk: &Desk, id: &str) -> Option<(Value, Team)> {
+        let Team { maker, mut approver } = self.team;
         let path = format!("/desk/items/{id}");
         let mut item = desk.post(maker, &format!("{path}/send"), &json!({})).await.json();
-        if let Some(approver) = approver.filter(|_| item["state"] == "waiting") {
+        if item["state"] == "waiting" {
+            // A large gift waits, too.
+            let approver = *approver.get_or_insert(Clerk { office: maker.office, role: Clerk::APPROVER });
             let inbox = desk.get(approver, "/desk/items?list=inbox").await.json();
             assert!(
                 items(&inbox["items"]).iter().any(|waiting| waiting["id"] == id),
@@ -145,7 +143,7 @@ impl Work<'_> {
             item = wait_for(ANSWER_TIMEOUT, format!("the outcome of {item}"), resolved).await;
         }
         match text(&item["state"]) {
-            "done" | "refused" | "partly_done" => Some(item),
+            "done" | "refused" | "partly_done" => Some((item, Team { maker, approver })),
             "outdated" => None,
             _ => panic!("the item has not ended: {item}"),
         }
