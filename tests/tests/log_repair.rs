@@ -122,6 +122,8 @@ impl BareQuorum {
         let history = History::new();
         let recorder = Recorder::new(&cluster.client(0), &history);
         recorder.expect_done(&Caller::National, |client| client.register_area(AREA)).await;
+        let choose = |client: &Client| client.set_account_keeping(&AREA[..2], std::time::UNIX_EPOCH, false);
+        recorder.expect_done(&Caller::National, choose).await;
         let enrol = |client: &Client| client.enrol_person(PERSON, Insurance::Employee, AREA);
         recorder.expect_done(&Caller::agency(AREA), enrol).await;
         cluster.converged().await;

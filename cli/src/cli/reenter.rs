@@ -67,12 +67,40 @@ pub async fn run(args: ReenterArgs) -> Result<Exit, CliError> {
     connect(&args.nodes, Purpose::Read).await?;
     let client = args.nodes.client()?;
     check_key(&client, &key).await?;
+    if !args.dry_run {
+        let comparison = reenter(&client, rows.clone(), args.lost_after, true).await.map_err(explain)?;
+        check_kept_bills(&comparison, args.no_family_aid)?;
+    }
     let report = reenter(&client, rows, args.lost_after, args.dry_run).await.map_err(explain)?;
     match args.output {
         Output::Json => print_json(&report),
         _ => print(&report, &province, args.dry_run),
     }
     Ok(if report.differences.is_empty() { Exit::Done } else { Exit::Differs })
+}
+
+/// The bills that the ledger has kept may show a fault of the whole file, which its lost bills would hide.
+fn check_kept_bills(comparison: &Report, no_family_aid: bool) -> Result<(), CliError> {
+    for bill in &comparison.differences {
+        let setl_id = &bill.setl_id;
+        let has_lost_zeros =
+            |(_, paid): &(String, String)| paid != setl_id && paid.trim_start_matches('0') == setl_id;
+        if bill.paid_as.as_ref().is_some_and(has_lost_zeros) {
+            let message =
+                tr!("the number {setl_id} has lost its leading zeros; nothing was entered", setl_id);
+            return Err(CliError::new(Exit::Differs, message)
+                .next(tr!("export the file again, with setl_id as text")));
+        }
+        if no_family_aid && bill.doubt == Some(Doubt::RowsDiffer) && (1..bill.till).contains(&bill.ledger) {
+            let message = tr!(
+                "the till has more aid on {setl_id} than the ledger has paid; nothing was entered",
+                setl_id
+            );
+            return Err(CliError::new(Exit::Differs, message)
+                .next(tr!("add the column family_aid_pay, and leave out --no-family-aid")));
+        }
+    }
+    Ok(())
 }
 
 /// With another key, the ledger knows no patient, and each lost bill would be claimed from its patient.
@@ -354,7 +382,8 @@ fn print(report: &Report, province: &str, is_dry_run: bool) {
         report.entered,
         report.differences.len()
     ));
-    if !is_dry_run {
+    // The report cannot be taken back, so it is not advised while rows are in doubt.
+    if !is_dry_run && report.differences.iter().all(|bill| bill.doubt.is_none()) {
         show::line(tr!(
             "next, once the files of all hospitals are in, with the province's certificate: gongji send report-caught-up --province {province}",
             province

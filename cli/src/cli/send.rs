@@ -7,6 +7,7 @@
 mod answer;
 mod caller;
 mod flags;
+mod kept;
 mod replacement;
 
 use super::{interrupted, submit};

@@ -170,7 +170,8 @@ async fn a_binding_is_finished_by_the_next_run_and_does_not_come_back() {
     secured.load("32", "bindings", "copy.csv", table, &[]).await.json(3);
     assert!(secured.person("TEST-2").await.donors.is_empty());
     let report = secured.load("32", "bindings", "copy.csv", table, &["--restart"]).await.json(3);
-    check_reasons(&report, &["has ended since", "no such beneficiary"]);
+    check_reasons(&report, &["has ended since", "has ended since", "no such beneficiary"]);
+    assert!(secured.person("TEST-2").await.donors.is_empty(), "an old file has brought a relation back");
     assert_eq!(secured.account("TEST-1").await.reserved, "0.00");
     secured.cluster.node.shutdown().await;
 }

@@ -400,6 +400,29 @@ async fn a_lost_row_that_the_till_has_reversed_since_is_not_entered() {
     new.node.shutdown().await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn nothing_is_entered_from_a_file_that_a_kept_bill_contradicts() {
+    let (dir, old) = start_single_node().await;
+    populate(&old, yuan("900.00")).await;
+    let relation = prepare(&old, 0, Kept::Paid).await;
+    let beneficiary = old.national().relation(&relation).await.expect("the relation").value.beneficiary;
+    let [amount, bill, reference] = ["10.00", "0077", "M0077"].map(String::from);
+    let settle =
+        Settle { beneficiary, institution: HOSPITAL.into(), amount, bill, reference, ..Default::default() };
+    old.done(old.acting_as(Caller::institution(HOSPITAL)).call(settle)).await;
+    let backup = save(&old, dir.path()).await;
+    old.node.shutdown().await;
+    let new = start(dir.path(), NODE + 1, &["restore", "--from", text(&backup)]).await;
+
+    let file = dir.path().join("tills.csv");
+    write_rows(&file, 0, &["77 10 message=0077", "78 50"], &today(&new));
+    reenter(&new, &file, &[]).await.failed(8, "leading zeros");
+    write_rows(&file, 0, &["A 260 family=unknown", "B 50"], &today(&new));
+    reenter(&new, &file, &["--no-family-aid"]).await.failed(8, "add the column family_aid_pay");
+    assert_eq!(new.national().relation(&relation).await.expect("the relation").value.used, "210.00");
+    new.node.shutdown().await;
+}
+
 /// Each lost bill would be claimed from its patient.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nothing_is_entered_with_a_key_that_the_ledger_does_not_have() {

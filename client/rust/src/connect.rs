@@ -15,8 +15,6 @@ use tonic::transport::Channel;
 const DEFAULT_DEADLINE: Duration = Duration::from_secs(15);
 /// The default timeout of one attempt.
 const DEFAULT_ATTEMPT_TIMEOUT: Duration = Duration::from_secs(4);
-/// The maximum size of a response.
-pub(crate) const MAX_RESPONSE_BYTES: usize = 16 << 20;
 
 /// The consistency of a query.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -1,10 +1,11 @@
 //! The connection pool of a client: one connection to each node for each certificate, and the node that is
 //! preferred until it fails.
 
+pub(crate) mod succession;
+
 use crate::connector::{ConnectionMark, Connector};
 use crate::error::Error;
 use crate::proof::seal;
-use crate::succession::{Cluster, Succession};
 use crate::trust::{CONNECT_TIMEOUT, Keyring, NodeConnector, Purpose};
 use crate::window::Window;
 use bytes::Bytes;
@@ -16,6 +17,7 @@ use std::net::IpAddr;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
+use succession::{Cluster, Succession};
 use tonic::Status;
 use tonic::transport::{Channel, Endpoint};
 

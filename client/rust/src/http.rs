@@ -1,8 +1,9 @@
 //! The HTTP API of the nodes, over the client's own connections.
 
-use crate::connect::{Client, MAX_RESPONSE_BYTES};
+use crate::connect::Client;
 use crate::error::Error;
 use crate::retry::RetryError;
+use crate::unary::MAX_RESPONSE_BYTES;
 use bytes::Bytes;
 use http_body_util::{BodyExt, Limited};
 use tokio::time::Instant;

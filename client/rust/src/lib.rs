@@ -53,7 +53,7 @@
 //!
 //! # Inside
 //!
-//! `connect` has the client, and `endpoints` its connections to the nodes. `succession` keeps it away from a cluster
+//! `connect` has the client, and `endpoints` its connections to the nodes. `endpoints::succession` keeps it away from a cluster
 //! that a restore has replaced. `retry` fails over to another
 //! node, with exponential backoff, and `window` applies backpressure when nodes are overloaded. `submit`,
 //! `submitter`, `query` and `subscription` build on them, and `watch` and `feed` on the last. `verbs` has a
@@ -78,10 +78,10 @@ mod prove;
 mod query;
 mod request;
 mod retry;
+mod server_info;
 mod submit;
 mod submitter;
 mod subscription;
-mod succession;
 pub mod trust;
 mod unary;
 mod verbs;

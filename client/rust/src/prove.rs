@@ -1,9 +1,10 @@
 //! Requests proofs of decisions, and of the ledger's history.
 
-use crate::connect::{Client, MAX_RESPONSE_BYTES};
+use crate::connect::Client;
 use crate::error::Error;
 use crate::proof::{Continuation, Proof, Unreadable};
 use crate::retry::RetryError;
+use crate::unary::MAX_RESPONSE_BYTES;
 use proto::v1 as pb;
 use std::str::FromStr;
 use tokio::time::Instant;

@@ -12,11 +12,12 @@ pub use accounts::{Accounts, BookAccounts, Keeper};
 pub use pages::{PagedQuestion, Pages};
 pub use reconcile::{Payee, Reconciliation};
 
-use crate::connect::{Client, MAX_RESPONSE_BYTES};
+use crate::connect::Client;
 use crate::error::Error;
 use crate::outcome::{self, ItemResult, Outcome};
 use crate::request::Prepared;
 use crate::retry::RetryError;
+use crate::unary::MAX_RESPONSE_BYTES;
 
 use proto::v1::query_client::QueryClient;
 use proto::v1::{self as pb, Premium};

@@ -4,13 +4,14 @@
 //! in flight, further transactions gather in the next one. When the stream breaks, or its node cannot
 //! decide, the unanswered transactions are sent again to the next node, with the same bytes.
 
-use crate::connect::{Client, MAX_RESPONSE_BYTES};
+use crate::connect::Client;
 use crate::endpoints::Target;
+use crate::endpoints::succession::Cluster;
 use crate::error::{Error, may_be_decided};
 use crate::outcome::{self, ItemResult, Outcome};
 use crate::request::{Prepared, TRANSACTION_BYTES_MAX};
 use crate::retry::{Backoff, describe};
-use crate::succession::Cluster;
+use crate::unary::MAX_RESPONSE_BYTES;
 use proto::encoded::{EncodedStreamBatch, EncodedStreamResults};
 use proto::v1::Reason;
 use proto::{catalogue, status};

@@ -1,9 +1,10 @@
 //! Keeps a stream of the journal open, and fails over from node to node. Watches and feeds build on it.
 
-use crate::connect::{Client, MAX_RESPONSE_BYTES};
+use crate::connect::Client;
+use crate::endpoints::succession::Cluster;
 use crate::error::{Error, classify};
 use crate::retry::Backoff;
-use crate::succession::Cluster;
+use crate::unary::MAX_RESPONSE_BYTES;
 use futures::FutureExt;
 use proto::status;
 use proto::v1::Reason;

@@ -1,12 +1,14 @@
 //! Unary gRPC calls with a timeout.
 
-use crate::connect::MAX_RESPONSE_BYTES;
 use std::time::Duration;
 use tonic::client::Grpc;
 use tonic::codegen::http::uri::PathAndQuery;
 use tonic::transport::Channel;
 use tonic::{Request, Status};
 use tonic_prost::ProstCodec;
+
+/// The maximum size of a response.
+pub(crate) const MAX_RESPONSE_BYTES: usize = 16 << 20;
 
 /// Builds a request that tells the server its timeout.
 pub(crate) fn with_timeout<T>(message: T, timeout: Duration) -> Request<T> {

@@ -182,13 +182,16 @@ impl LoadRow for BindingRow {
 }
 
 impl BindingRow {
-    /// The verdict on a row whose direct aid or quota cannot be loaded. Its relation is not sent either.
+    /// The verdict on a row that is outdated, or whose direct aid or quota cannot be loaded. Its relation is not sent either.
     async fn rejection(&self, agency: &Agency) -> Result<Option<Verdict>, CliError> {
         if agency.is_outside && self.direct.is_some() {
             return Ok(Some(Verdict::Rejected(tr!(
                 "the province keeps the accounts, so direct aid stays in its own book: leave the row out, or load \
                  the relation with a quota"
             ))));
+        }
+        if self.has_ended(agency).await? {
+            return Ok(Some(Verdict::Rejected(tr!("the ledger had this relation, and it has ended since"))));
         }
         if self.quota == 0 {
             return Ok(None);
@@ -203,6 +206,20 @@ impl BindingRow {
             return Ok(None);
         };
         Ok(Some(Verdict::Rejected(reason)))
+    }
+
+    /// True if the two have ended a relation on the row's day or later. An old file must not bring it back.
+    async fn has_ended(&self, agency: &Agency) -> Result<bool, CliError> {
+        let ended = match agency.reader().relations(self.donor, v1::Side::Donor).ended().all().await {
+            Err(client::Error::Absent { .. }) => return Ok(false),
+            ended => ended?,
+        };
+        let ends = ended
+            .iter()
+            .filter(|relation| relation.beneficiary == self.beneficiary.to_string())
+            .filter(|relation| relation.state() == v1::RelationState::Released)
+            .filter_map(|relation| wire::stamp_from_proto("", relation.finished_at.as_ref()?).ok());
+        Ok(ends.max().is_some_and(|end| wire::format_day(end.day()) >= self.since))
     }
 
     /// The money that the donor has added to quotas of this beneficiary.

@@ -75,4 +75,12 @@ fn a_reported_bill_stays_lost_until_the_ledger_has_a_record_of_it() {
     run(&mut stage, &["settle beneficiary=bert institution=hospital amount=100 bill=paid"]);
     run(&mut stage, &["revise-bill bill=void revision=1 beneficiary=bert amount=0 by=hospital"]);
     assert_eq!(lost(&stage), [false; 3]);
+
+    // A spreadsheet has dropped the leading zeros of a bill that was entered again.
+    run(&mut stage, &["settle beneficiary=bert institution=hospital amount=100 bill=9"]);
+    for (bill, is_held) in [("009", true), ("9", false), ("008", false)] {
+        let hospital = institution("hospital").expect("a code");
+        let bill = Reference::new(bill).expect("a number");
+        assert_eq!(may_be_lost(&stage.state, Some(restore), hospital, bill), is_held, "{bill:?}");
+    }
 }

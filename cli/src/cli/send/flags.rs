@@ -1,6 +1,6 @@
 //! A command for each verb, with a flag for each field. It converts between flags and the JSON of a message.
 
-use super::replacement::kept_fields;
+use super::kept::kept_fields;
 use super::verbs::{Choice, Field, Form, VERBS, Verb};
 use crate::cli::submit;
 use crate::cli_error::CliError;

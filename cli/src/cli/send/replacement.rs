@@ -2,31 +2,15 @@
 //! they keep their values.
 
 use super::flags::{Call, format_value};
-use super::verbs::{Field, Form, Verb};
+use super::kept::kept_fields;
+use super::verbs::{Field, Verb};
 use crate::cli_error::{CliError, Exit};
 use client::{Client, Error};
 use desk::versions::{Setting, start, time_in};
 use serde_json::{Value, json};
 
-/// The fields that name a setting and its date, and those of an institution that other transactions change.
-const NAMING: [&str; 9] =
-    ["province", "area", "premium", "year", "effective", "from", "institution", "kind", "relation"];
-/// The verbs that replace a part of a record, which has no dated versions.
-const RECORD_VERBS: [&str; 2] = ["register_institution", "set_direct_limits"];
 /// The flags that are all that their verbs say. None of them may be left to its default.
 const DECISIONS: [(&str, &str); 2] = [("set_retired", "retired"), ("set_coverage", "covered")];
-
-/// The fields of a verb that keep their values unless they are named. One of a oneof must be named in any case.
-pub fn kept_fields(verb: &Verb) -> impl Iterator<Item = &Field> {
-    let replaces =
-        RECORD_VERBS.contains(&verb.name.as_str()) || Setting::of(&verb.name, &Value::Null).is_some();
-    verb.fields.iter().filter(move |field| {
-        replaces
-            && !NAMING.contains(&field.flag.as_str())
-            && field.oneof.is_none()
-            && !matches!(field.form, Form::Presence)
-    })
-}
 
 /// Returns the call with all fields of its setting, and lists the changes on the standard error.
 ///
@@ -82,7 +66,7 @@ fn require(call: &Call, flag: &str) -> Result<(), CliError> {
         .next(format!("--{flag} true | --{flag} false")))
 }
 
-/// The fields of one of the [`RECORD_VERBS`] that would change nothing. None for another verb.
+/// The fields that would change nothing, for a verb that replaces a part of a record. None for another verb.
 async fn read_record(client: &Client, call: &Call) -> Result<Option<Value>, Error> {
     let text = |name: &str| call.fields[name].as_str().unwrap_or_default();
     Ok(match call.verb.name.as_str() {

@@ -14,7 +14,7 @@ const UNREPORTED_MS: u64 = 30 * DAY_MS;
 /// The last restore of a ledger.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LastRestore {
-    /// The time of the restore.
+    /// The time of the restore, by the clock of the machine that has done it. It tells two restores of one backup apart.
     pub at: Stamp,
     /// The time of the last payment that was kept, or the beginning of 1970. Only later ones can be lost.
     pub lost_after: Stamp,
@@ -25,14 +25,13 @@ pub struct LastRestore {
 impl LastRestore {
     /// A restore that has kept the log up to the index `kept`, and goes on at `begins`.
     pub fn new(state: &State, at: Stamp, kept: u64, begins: u64) -> LastRestore {
-        let lost_after = last_payment_until(state, kept);
-        // The machine that has restored the ledger may have had a wrong clock.
-        LastRestore { at: at.max(lost_after), lost_after, begins }
+        LastRestore { at, lost_after: last_payment_until(state, kept), begins }
     }
 
     /// True until the province has entered again what was lost.
     pub fn is_catching_up(&self, state: &State, province: Province) -> bool {
-        let is_recent = |now: Stamp| now <= self.at.plus_ms(UNREPORTED_MS);
+        // The machine that has restored the ledger may have had a wrong clock.
+        let is_recent = |now: Stamp| now <= self.at.max(self.lost_after).plus_ms(UNREPORTED_MS);
         let Some(activation) = state.activation_of(level::CATCH_UP) else { return is_recent(state.time()) };
         let reported = state.provinces.get(province).and_then(|record| record.caught_up);
         reported.is_none_or(|reported| reported.index < self.begins)
@@ -63,8 +62,12 @@ pub fn may_be_lost(
     let is_catching_up = restore
         .zip(state.institutions.get(institution))
         .is_some_and(|(restore, record)| restore.is_catching_up(state, record.area.province()));
-    (is_catching_up || codes().any(|code| state.lost_bills.get((code, bill)).is_some()))
-        && !codes().any(is_known)
+    let is_marked = |code| state.lost_bills.get((code, bill)).is_some();
+    // Lost bills come back in files, in which a spreadsheet may have dropped the leading zeros.
+    let short = Reference::new(bill.as_str().trim_start_matches('0')).filter(|_| restore.is_some());
+    let is_misnamed =
+        |code| short.is_some_and(|short| state.payment_of_bill(Issuer::Institution(code), short).is_some());
+    (is_catching_up || codes().any(|code| is_marked(code) || is_misnamed(code))) && !codes().any(is_known)
 }
 
 /// The time of the last payment up to a log index, or the beginning of 1970 if there is none.

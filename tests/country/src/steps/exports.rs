@@ -80,6 +80,8 @@ pub async fn load_newcomer(country: &mut Country, index: usize) {
 
 /// Writes a file as the platform does, and returns the command that loads it.
 fn command(country: &Country, code: &'static str, export: &Export) -> Invocation {
+    // A platform's rows have the time of their export, so no two files are equal.
+    let serial = country.next_serial();
     let mut table = HEADINGS.to_owned();
     for (person, entries) in export {
         let number = &country.people[*person].number;
@@ -93,9 +95,9 @@ fn command(country: &Country, code: &'static str, export: &Export) -> Invocation
             };
             table += &format!("{number},{},{},{status},1,\n", entry.insurance.insutype(), entry.area);
         }
-        table += &format!("{number},390,{},1,0,\n", entries[0].area);
+        table += &format!("{number},390,{},1,0,{serial}\n", entries[0].area);
     }
-    let file = country.folder.join(format!("export-{code}-{}.csv", country.next_serial()));
+    let file = country.folder.join(format!("export-{code}-{serial}.csv"));
     fs::write(&file, table).expect("written");
     let certs = country.ledger.certificates.folder_of(&Role::Province(code).name());
     let key = country.folder.join("province-32/person.key");

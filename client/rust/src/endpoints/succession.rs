@@ -4,10 +4,7 @@
 //! it asks all its addresses. Nodes learn nothing from this, so a cluster that is restored for a rehearsal affects only the
 //! clients that have its address.
 
-use crate::connect::Client;
-use crate::endpoints::{Target, connect_apart};
-use crate::error::Error;
-use crate::retry::RetryError;
+use super::{Target, connect_apart};
 use crate::trust::Keyring;
 use crate::unary::{unary, with_timeout};
 use futures::FutureExt;
@@ -16,7 +13,7 @@ use proto::v1 as pb;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
-use tokio::time::{Instant, timeout};
+use tokio::time::timeout;
 use tonic::transport::Channel;
 use tonic::{Code, Status};
 
@@ -24,7 +21,7 @@ use tonic::{Code, Status};
 const SURVEY_WAIT: Duration = Duration::from_secs(1);
 /// The timeout of such an answer. One that comes after the wait counts for later calls.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
-const SERVER_INFO: &str = "/gongji.v1.Cluster/ServerInfo";
+pub(crate) const SERVER_INFO: &str = "/gongji.v1.Cluster/ServerInfo";
 
 /// The cluster of a node. A node that is joining lacks the ledger's id, and a new one lacks both.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -151,24 +148,13 @@ impl Succession {
         }
         Ok(())
     }
-}
 
-impl Client {
-    /// Those of the addresses whose nodes belong to a cluster that a restore has replaced. The client sends them nothing.
-    pub async fn replaced_addresses(&self) -> Vec<String> {
-        self.nodes.succession.survey().await;
-        let seen = self.nodes.succession.seen();
+    /// The addresses whose nodes belong to a cluster that a restore has replaced.
+    pub(crate) async fn replaced_addresses(self: &Arc<Self>) -> Vec<String> {
+        self.survey().await;
+        let seen = self.seen();
         let replaced = seen.by_address.iter().filter(|(_, cluster)| seen.is_replaced(cluster));
         replaced.map(|(address, _)| address.clone()).collect()
-    }
-
-    /// Asks the node that this client uses about itself and its cluster.
-    pub async fn server_info(&self) -> Result<pb::ServerInfoResponse, Error> {
-        let deadline = Instant::now() + self.settings.deadline;
-        let attempts = self.call_with_retries(deadline, async |channel, timeout| {
-            unary(channel, SERVER_INFO, self.request(pb::ServerInfoRequest {}, timeout)).await
-        });
-        attempts.await.map_err(RetryError::into_error)
     }
 }
 

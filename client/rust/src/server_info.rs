@@ -1,0 +1,25 @@
+//! What the nodes say about themselves and their clusters.
+
+use crate::connect::Client;
+use crate::endpoints::succession::SERVER_INFO;
+use crate::error::Error;
+use crate::retry::RetryError;
+use crate::unary::unary;
+use proto::v1 as pb;
+use tokio::time::Instant;
+
+impl Client {
+    /// Those of the addresses whose nodes belong to a cluster that a restore has replaced. The client sends them nothing.
+    pub async fn replaced_addresses(&self) -> Vec<String> {
+        self.nodes.succession.replaced_addresses().await
+    }
+
+    /// Asks the node that this client uses about itself and its cluster.
+    pub async fn server_info(&self) -> Result<pb::ServerInfoResponse, Error> {
+        let deadline = Instant::now() + self.settings.deadline;
+        let attempts = self.call_with_retries(deadline, async |channel, timeout| {
+            unary(channel, SERVER_INFO, self.request(pb::ServerInfoRequest {}, timeout)).await
+        });
+        attempts.await.map_err(RetryError::into_error)
+    }
+}
