@@ -1,7 +1,7 @@
 //! Certificate authorities, and the names for which they may issue certificates.
 
 use super::Name;
-use super::lists::{issued_at, lists_in};
+use super::lists::{DAMAGED, issued_at, lists_in};
 use rustls::pki_types::pem::{self, PemObject};
 use rustls::pki_types::{CertificateDer, CertificateRevocationListDer, TrustAnchor, UnixTime};
 use rustls::{CertificateError, DistinguishedName, OtherError};
@@ -43,9 +43,6 @@ impl Holder {
         self.until.duration_since(SystemTime::now()).unwrap_or_default()
     }
 }
-
-/// The message for a PEM file that cannot be read. The library's own message would list its bytes.
-pub(super) const DAMAGED: &str = "it is damaged or cut off";
 
 /// The reason why a certificate is refused.
 #[derive(Clone, Debug, thiserror::Error)]

@@ -11,8 +11,9 @@
 //! certificates take effect without a restart. If a file is damaged, does not match its key, or
 //! would lock its owner out, the previous one stays in force.
 
-use super::authorities::{CertificateRefused, DAMAGED, own_names};
+use super::authorities::{CertificateRefused, own_names};
 use super::crypto::provider;
+use super::lists::DAMAGED;
 use super::lists::{is_revocation_list, lists_in};
 use super::{Authorities, Holder, Job, Name, Office};
 use crate::caller::Caller;

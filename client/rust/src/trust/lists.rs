@@ -3,7 +3,6 @@
 //! A signature is checked by the library and with the algorithms that check certificates. So a list that is verified here also
 //! counts there.
 
-use super::authorities::DAMAGED;
 use super::crypto::signature_algorithms;
 use der::asn1::{AnyRef, BitStringRef, GeneralizedTime, UtcTime};
 use der::{Decode, Reader, SliceReader, Tag};
@@ -20,6 +19,9 @@ use webpki::{
 const NOT_A_LIST: &str =
     "it is damaged, or no full list of version 2, for which OpenSSL needs the setting crlnumber";
 const OTHER_ALGORITHM: &str = "its signature has an algorithm that is not accepted, such as SHA-1, so it revokes nothing: have the list signed with SHA-256 or SM3";
+
+/// The message for a PEM file that cannot be read. The library's own message would list its bytes.
+pub(super) const DAMAGED: &str = "it is damaged or cut off";
 
 /// What some authorities know of a revocation list's signature.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
