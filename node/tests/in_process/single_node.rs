@@ -60,7 +60,6 @@ pub fn january() -> Option<pb::Policy> {
 
 /// Lets the ledger keep the accounts of those of these provinces that have not chosen.
 #[allow(dead_code)] // not every test program calls it
-#[allow(dead_code, reason = "the tests of the commands share this file")]
 pub async fn keep_in_ledger(client: &Client, provinces: &[&str]) {
     let national = client.acting_as(Caller::National);
     for province in provinces {
