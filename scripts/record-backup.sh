@@ -21,7 +21,7 @@ trap 'kill $node; wait; rm -rf "$work"' EXIT
 until grep -qs ready node.txt; do kill -0 $node && sleep 0.1; done
 "$gongji" cluster init --voter "32000001=$peers,$api"
 
-pay() { "$gongji" bench --addr $GONGJI_ADDR --couples 40 --seconds 1 --rate 200 --seed "$1" >/dev/null; }
+pay() { "$gongji" bench --addr $GONGJI_ADDR --couples 40 --seconds 1 --warm-up 0 --clients 1 --seed "$1" >/dev/null; }
 pay 1
 "$gongji" backup save --out backups
 pay 2
