@@ -79,12 +79,13 @@ pub async fn run_within(timeout: Duration, mut command: tokio::process::Command)
 }
 
 impl SingleNode {
-    /// Starts the only voter of a cluster that has its data already.
+    /// Starts the only voter of a cluster that has its data already, and waits until it leads.
     pub async fn restart(settings: Settings) -> SingleNode {
         let settings = Settings { expected: node::offline::data_dir::Expected::Existing, ..settings };
         let clock = settings.clock.clone();
         let node = Node::start(settings).await.expect("it starts");
         let client = Client::connect([address(&node)]).await.expect("a client");
+        wait_until("the node leads", async || client.policy().await.is_ok()).await;
         SingleNode { node, clock, client }
     }
 
