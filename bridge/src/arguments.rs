@@ -39,7 +39,7 @@ pub enum Command {
         /// The floor of the test account in yuan, which an application must leave
         #[arg(long, value_name = "YUAN", requires = "account")]
         floor: Option<client::Yuan>,
-        /// The pooling area of the test account, by its six digits
+        /// The pooling area of the test account, by its six digits. An HTTP book passes only with it
         #[arg(long, requires = "account", value_parser = clap::value_parser!(u32).range(100_000..=999_999))]
         area: Option<u32>,
         /// A second test account, which is closed or blocked

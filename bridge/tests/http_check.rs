@@ -61,8 +61,9 @@ fn the_check_names_what_is_wrong() {
         province.expect(&["check"], 8, "calls: NOT EXAMINED").await;
         province.expect(&["check", "--account", PERSON], 8, "your own payments are NOT EXAMINED").await;
         province.expect(&["check", "--account", PERSON, "--pay-command", "true"], 2, "pays nothing").await;
-        province.expect(&check, 0, "the province's own payment does not take it").await;
+        province.expect(&check, 8, "add --area").await;
         province.await_balance(PERSON, 9_999, 0).await;
-        province.expect(&check, 0, "floors: NOT EXAMINED").await;
+        province.book.lock().area = Some("320500".into());
+        province.expect(&[&check[..], &["--area", "320500"]].concat(), 0, "floors: NOT EXAMINED").await;
     });
 }

@@ -48,7 +48,16 @@ pub async fn check(
     check_ledger(settings, &bridge.ledger, &print).await?;
     bridge.ledger.client.feed(None).next().await.map_err(ledger_error)?;
     print(tr!("feed: open"));
-    examination::conclude(account.as_ref(), &print)
+    examination::conclude(account.as_ref(), &print)?;
+    if account.is_some_and(|account| account.area.is_none()) {
+        let what = message!(
+            "nothing shows that the book checks areas, so a wrong area could owe a quota's payments"
+        );
+        return Err(
+            BridgeError::new(Exit::Differs, what).next(message!("add --area with that of the test account"))
+        );
+    }
+    Ok(())
 }
 
 /// Makes each call for a person without an account, and one without a certificate. Returns the faults.
