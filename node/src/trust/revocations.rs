@@ -73,7 +73,12 @@ impl Revocations {
     }
 
     pub(super) fn warnings(&self) -> Vec<String> {
-        self.known.lock().warnings.iter().cloned().collect()
+        let keys = self.keyring.keys();
+        let found = keys.authorities().wrongly_signed_lists().into_iter();
+        let found = found.filter_map(|der| List::read(der, keys.authorities()));
+        let mut warnings = self.known.lock().warnings.clone();
+        warnings.extend(found.map(|list| wrong_signature(&list)));
+        warnings.into_iter().collect()
     }
 
     /// True if another node should be asked for its lists, which have this hash. It is asked once for each hash.
@@ -105,10 +110,7 @@ impl Revocations {
 
         let lists = Bytes::from(set.concatenated());
         let left_out = own().filter(|list| !set.contains(list)).map(|list| match list.signature {
-            Signature::Wrong => format!(
-                "a revocation list of {} has a wrong signature, and revokes nothing: copy it again",
-                list.issuer_name
-            ),
+            Signature::Wrong => wrong_signature(&list),
             _ => "there are too many revocation lists to pass them on: copy each one to every node".into(),
         });
         let too_long = (lists.len() > MAX_RECORDED_BYTES)
@@ -150,6 +152,13 @@ impl Revocations {
         }
         extended
     }
+}
+
+fn wrong_signature(list: &List) -> String {
+    format!(
+        "a revocation list of {} has a wrong signature, and revokes nothing: copy it again",
+        list.issuer_name
+    )
 }
 
 /// Lets a folder have these lists, and no others.

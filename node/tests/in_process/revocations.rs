@@ -233,6 +233,29 @@ async fn the_list_of_an_intermediate_authority_reaches_the_leader_and_outlasts_a
     stop(vec![node]).await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_status_names_a_wrongly_signed_list_of_an_intermediate_authority() {
+    let nation = Nation::new();
+    let nodes = nation.formed_of(vec![nation.settings()]).await;
+    let stolen = nation.certificate_of(&intermediate(&nation), "stolen", &["province/41"], from_now(DAY));
+    let chain = ["stolen/own.crt", "issuing/ca.crt"].map(|file| fs::read(nation.path(file)).expect("read"));
+    fs::write(stolen.join("own.crt"), chain.concat()).expect("written");
+    revoke(&nation, "issuing", "province/41", "stolen");
+    let list = fs::read(stolen.join("ca.crl")).expect("a list");
+    fs::remove_file(stolen.join("ca.crl")).expect("removed");
+    let mut list = parse_x509_pem(&list).expect("PEM").1.contents;
+    *list.last_mut().expect("a signature") ^= 1;
+    fs::write(nation.path("node/issuing.crl"), list).expect("written");
+
+    let operator = nation.client(&nodes[0], &["operator"]);
+    wait_for("the status names the list", async || {
+        try_handshake(&stolen, nodes[0].api_address()).await.expect("the list revokes nothing");
+        status_of(&operator).await.trouble.contains("wrong signature").then_some(())
+    })
+    .await;
+    stop(nodes).await;
+}
+
 /// Recovers a node's directory. Returns the settings of the new node, which has no list of its own.
 fn recovered(nation: &Nation, data: &str) -> Settings {
     let settings = Settings { expected: Default::default(), ..nation.settings_of(NODE + 1, "successor") };

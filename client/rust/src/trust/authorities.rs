@@ -5,8 +5,8 @@ use super::lists::{DAMAGED, issued_at, lists_in};
 use rustls::pki_types::pem::{self, PemObject};
 use rustls::pki_types::{CertificateDer, CertificateRevocationListDer, TrustAnchor, UnixTime};
 use rustls::{CertificateError, DistinguishedName, OtherError};
-use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, SystemTime};
 use webpki::{
     CertRevocationList, EndEntityCert, ExpirationPolicy, KeyUsage, OwnedCertRevocationList,
@@ -23,6 +23,8 @@ pub struct Authorities {
     revoked: Vec<CertRevocationList<'static>>,
     /// The revocation lists as their authorities have signed them.
     lists: Vec<CertificateRevocationListDer<'static>>,
+    /// The positions of the lists whose signatures a check has found wrong.
+    wrongly_signed: Mutex<BTreeSet<usize>>,
     certificates: Vec<CertificateDer<'static>>,
 }
 
@@ -146,6 +148,13 @@ impl Authorities {
         &self.lists
     }
 
+    /// The lists that have named a checked certificate, and that its issuer has not signed. The key of an intermediate authority
+    /// comes only with such a certificate.
+    pub fn wrongly_signed_lists(&self) -> Vec<&CertificateRevocationListDer<'static>> {
+        let positions = self.wrongly_signed.lock().unwrap_or_else(PoisonError::into_inner);
+        positions.iter().map(|position| &self.lists[*position]).collect()
+    }
+
     /// The same authorities with these revocation lists (DER) in the place of their own. Unreadable ones are left out.
     pub fn with_only_lists<'a>(&self, lists: impl IntoIterator<Item = &'a [u8]>) -> Authorities {
         let read = |der: &[u8]| {
@@ -159,6 +168,7 @@ impl Authorities {
             certificates: self.certificates.clone(),
             revoked,
             lists,
+            wrongly_signed: Mutex::default(),
         }
     }
 
@@ -243,9 +253,16 @@ impl Authorities {
         // Each list is checked by itself, because a list of another authority says nothing here.
         // Only the certificates in the verified path are checked. Otherwise, an attacker could add
         // others and hide behind their errors.
-        let is_revoked = |list| {
-            verify(issuer, anchors, &intermediates, now, Some(list)).err() == Some(webpki::Error::CertRevoked)
-                && !is_excused(list, &end_entity)
+        let is_revoked = |position, list| match verify(issuer, anchors, &intermediates, now, Some(list)) {
+            Err(webpki::Error::CertRevoked) => !is_excused(list, &end_entity),
+            Err(
+                webpki::Error::InvalidCrlSignatureForPublicKey
+                | webpki::Error::UnsupportedCrlSignatureAlgorithmForPublicKeyContext(_),
+            ) => {
+                self.wrongly_signed.lock().unwrap_or_else(PoisonError::into_inner).insert(position);
+                false
+            }
+            _ => false,
         };
         let issuers =
             intermediates.iter().filter_map(|der| Some(EndEntityCert::try_from(der).ok()?.serial().to_vec()));
@@ -255,7 +272,7 @@ impl Authorities {
                 .any(|later| verify(issuer, anchors, &intermediates, now, Some(later)).is_ok())
         };
         let mut naming = self.revoked.iter().enumerate().filter(|(_, list)| names_any(list, &serials));
-        if naming.any(|(position, list)| is_revoked(list) && !is_lifted(position)) {
+        if naming.any(|(position, list)| is_revoked(position, list) && !is_lifted(position)) {
             return Err(self.refusal(&webpki::Error::CertRevoked, &end_entity));
         }
 
