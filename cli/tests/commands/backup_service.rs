@@ -1,7 +1,8 @@
 //! `gongji backup run` after faults. The whole-country test damages each kind of its files.
 
 use crate::backup::files;
-use crate::program::{CommandOutput, Secured, gongji, text};
+use crate::program::{CommandOutput, Secured, gongji, start_single_node, text};
+use crate::single_node::NODE;
 use std::fs;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -149,4 +150,21 @@ async fn a_stalled_service_is_reported_although_that_of_a_province_works() {
     let status =
         service.nation.run("certs", &["status"]).await.done("the backup service of its province has had no");
     assert!(!status.out.contains("national backup"), "{status:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_old_cluster_that_comes_back_is_not_archived_beside_its_successor() {
+    let (dir, old) = start_single_node().await;
+    let folder = dir.path().join("backups");
+    fs::create_dir(&folder).expect("a folder");
+    let run = ["backup", "run", "--out", text(&folder)];
+    old.gongji(run).await.done("saved ");
+    let new = crate::restore::start(dir.path(), NODE + 1, &["restore", "--from", text(&folder)]).await;
+    new.gongji(["backup", "save", "--out", text(&folder)]).await.done("saved ");
+    old.gongji(run).await.done("");
+    new.gongji(run).await.done("");
+    old.gongji(run).await.failed(9, "a restore has replaced");
+    new.gongji(run).await.done("");
+    old.node.shutdown().await;
+    new.node.shutdown().await;
 }

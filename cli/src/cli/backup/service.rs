@@ -4,6 +4,7 @@
 //! is archived meanwhile, because that can take hours. A run succeeds only if the folder restores up to its start, and
 //! then tells the cluster so.
 
+use super::integrity::{NamedFile, named_files};
 use super::nodes::try_each_node;
 use super::prune::{Retention, prune, remove_remains};
 use super::save::{self, Proof};
@@ -16,7 +17,7 @@ use files::PartialFile;
 use futures::{FutureExt, TryFutureExt};
 use ledger::Stamp;
 use node::host::clock;
-use node::offline::backup::BackupFolder;
+use node::offline::backup::{BackupFolder, Restore};
 use proto::v1;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
@@ -87,10 +88,32 @@ pub(super) async fn run(args: &RunArgs) -> Result<Exit, CliError> {
     let _lock = PartialFile::create(out.join("run.lock"))?;
     let node = connect(nodes, Purpose::Operate).await?;
     warn_of_expiry(&node);
-    let v1::ServerInfoResponse { cluster, ledger, time, .. } = node.server_info("backup").await?;
+    let v1::ServerInfoResponse { cluster, ledger, time, applied_index, .. } =
+        node.server_info("backup").await?;
+    check_not_replaced(out, &cluster, applied_index)?;
     let time = time.and_then(|time| node::wire::stamp_from_proto("time", &time).ok());
     let Stamp(now) = time.ok_or_else(|| node.invalid_response("time"))?;
     Service { args, cluster, ledger, now }.run().await.map(|()| Exit::Done)
+}
+
+fn schedule_path(out: &Path, cluster: &str) -> PathBuf {
+    out.join(format!("{cluster}.schedule"))
+}
+
+/// Fails if the service has already run for a cluster that a restore has made in place of this one.
+fn check_not_replaced(out: &Path, cluster: &str, index: u64) -> Result<(), CliError> {
+    let is_successor = |other: &&NamedFile| {
+        other.cluster != cluster
+            && Restore::of(&other.cluster).is_some_and(|restore| restore.begins > index)
+            && schedule_path(out, &other.cluster).exists()
+    };
+    let files = named_files(out)?;
+    let Some(successor) = files.iter().find(is_successor) else { return Ok(()) };
+    let message = tr!("the nodes belong to a cluster that a restore has replaced by {}", successor.cluster);
+    Err(CliError::new(Exit::WrongCluster, message).next(tr!(
+        "stop these nodes; if that restore was a rehearsal, delete {file}",
+        schedule_path(out, &successor.cluster).display()
+    )))
 }
 
 fn warn_of_expiry(node: &Connection) {
@@ -105,7 +128,7 @@ fn warn_of_expiry(node: &Connection) {
 impl Service<'_> {
     async fn run(&self) -> Result<(), CliError> {
         let RunArgs { nodes, out, full_every, .. } = self.args;
-        let path = out.join(format!("{}.schedule", self.cluster));
+        let path = schedule_path(out, &self.cluster);
         let mut schedule = Schedule::read(&path);
         // Neither failure keeps the other steps from running.
         let pruned = self.prune(&schedule).await;
