@@ -59,7 +59,7 @@ decline:2) submit bridge/32 <<END
 END
     ;;
 pay:3) submit "institution/$hospital" <<END
-{"caller":{"institution":"$hospital"},"settle":{"beneficiary":"$2","institution":"$hospital","amount":"$3","bill":"B-$(date +%s-%N)"}}
+{"caller":{"institution":"$hospital"},"revise_bill":{"beneficiary":"$2","revision":1,"amount":"$3","bill":"B-$(date +%s-%N)"}}
 END
     ;;
 *) sed -n '2,7p' "$0" | cut -c3-; exit 2 ;;

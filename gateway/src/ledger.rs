@@ -1,6 +1,6 @@
 //! Calls the ledger for an institution: pays, forecasts, refunds and reverses, with request ids that follow from the messages.
 
-use crate::error::{GatewayError, into_receipt};
+use crate::error::{GatewayError, into_receipt, is_unknown_query};
 use crate::ids::{self, MessageHash};
 use crate::lost_days::{LostDays, is_recent};
 use crate::message::{MoneyTransaction, SETTLEMENTS};
@@ -358,6 +358,15 @@ impl LedgerClient {
     /// The days whose payments a restore may have lost.
     pub async fn lost_days(&self) -> Result<Option<LostDays>, GatewayError> {
         LostDays::ask(&self.client.within(DAY_QUERY_TIMEOUT), &self.institution).await
+    }
+
+    /// The bills whose aid a restore has lost, and that are neither entered again nor booked as cash.
+    pub async fn lost_bills(&self) -> Result<Vec<String>, GatewayError> {
+        match self.client.within(DAY_QUERY_TIMEOUT).restore_for(&self.institution).await {
+            Err(error) if is_unknown_query(&error) => Ok(Vec::new()),
+            Err(client::Error::Malformed { .. }) => Ok(Vec::new()),
+            read => Ok(read?.value.map(|restore| restore.lost_bills).unwrap_or_default()),
+        }
     }
 
     /// A person's recent payment of a bill that stands under a code that is not this institution's, if the gateway may read it.

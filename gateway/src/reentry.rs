@@ -11,7 +11,7 @@ pub use doubt::Doubt;
 use crate::error::{GatewayError, is_unknown_query};
 use crate::ledger::{LedgerClient, Share, fen};
 use crate::{book, ids, lost_days};
-use client::v1::{CancellationStep as Step, Payment, TrackCancellation};
+use client::v1::{CancellationStep as Step, Payment, Restore, TrackCancellation};
 use client::{Client, Reason, RequestId, Yuan};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::SystemTime;
@@ -260,7 +260,7 @@ pub async fn reenter(
 
     let mut bills: BTreeMap<_, Vec<&TillRow>> = BTreeMap::new();
     rows.iter().for_each(|row| bills.entry(row.bill()).or_default().push(row));
-    let restore = last_restore(client).await?;
+    let restore = last_restore(client).await?.as_ref().map(lost_days::times);
     let lost_after = restore.map(|[_, last]| lost_after.map_or(last, |earlier| earlier.min(last)));
     let evidence = doubt::Evidence::new(&rows, lost_after);
     let mut doubts = BTreeMap::new();
@@ -299,16 +299,19 @@ pub async fn reenter(
         let difference = conclude(client, &rows, outcome, is_dry_run).await;
         report.differences.extend(difference.map_err(|error| rows[0].interruption(error))?);
     }
-    match last_restore(client).await? {
+    match last_restore(client).await?.as_ref().map(lost_days::times) {
         now if now != restore => Err(Interruption::Restored),
         _ => Ok(report),
     }
 }
 
-/// The time of the last restore, and the time after which it has lost payments.
-async fn last_restore(client: &Client) -> Result<Option<[SystemTime; 2]>, Interruption> {
+/// The ledger's last restore.
+///
+/// # Errors
+/// The ledger has not answered, or its node is too old.
+pub async fn last_restore(client: &Client) -> Result<Option<Restore>, Interruption> {
     match client.restore().await {
-        Ok(read) => Ok(read.value.as_ref().map(lost_days::times)),
+        Ok(read) => Ok(read.value),
         Err(error) if is_unknown_query(&error) => Err(Interruption::OlderNode),
         Err(_) => Err(Interruption::NoAnswer),
     }

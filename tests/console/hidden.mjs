@@ -34,6 +34,7 @@ export const HIDDEN_FIELDS = {
   'The desk names a clerk and writes a slip with them.': 'Grant.decision RetainedMoney.relation',
   'The pages name the area into which an office was merged. `gongji query person` has the office.': 'Person.office Account.office',
   'With them, `gongji reenter` decides whether a restore has lost a bill.': 'FindPaymentResponse.lost_after,is_revised,may_be_lost',
+  'With it, `gongji load conflicts` tells an outdated row.': 'Person.moved_at',
   'Its reference finds a booking.': 'Booking.area,position',
   'The use, the reasons for cash and the steps of the payment say the same.':
     'Payment.premium,own_skipped,reason_text,reinstated RefundRecord.partial RefundPart.quota',

@@ -132,7 +132,11 @@ enum What {
     /// The policy: current, past and future versions
     Policy,
     /// The last restore, and the provinces that are still catching up
-    Restore,
+    Restore {
+        /// Also list the lost bills of this institution that the ledger still lacks
+        #[arg(long, value_name = "CODE")]
+        institution: Option<String>,
+    },
     /// An area's tariff for a premium of a year
     Tariff {
         /// The area: 320500
@@ -347,7 +351,7 @@ impl QueryRunner {
                 self.decisions(request, rows).await?
             }
             What::Policy => self.policy().await?,
-            What::Restore => self.restore().await?,
+            What::Restore { institution } => self.restore(institution.unwrap_or_default()).await?,
             What::Tariff { area, premium, year } => self.tariff(area, premium, year).await?,
             What::Receipt { request_id, caller } => self.receipt(request_id, caller).await?,
             What::Payments { institution, reference } => self.payments(institution, reference).await?,
@@ -412,8 +416,9 @@ impl QueryRunner {
         Ok(QueryResult { response, text })
     }
 
-    async fn restore(&mut self) -> Result<QueryResult, CliError> {
-        let response = ask!(self.get_restore(v1::GetRestoreRequest { consistency: self.consistency }));
+    async fn restore(&mut self, institution: String) -> Result<QueryResult, CliError> {
+        let request = v1::GetRestoreRequest { institution, consistency: self.consistency };
+        let response = ask!(self.get_restore(request));
         let restore = &response["restore"];
         let text =
             if restore.is_null() { tr!("this ledger was never restored") } else { show::record(restore) };

@@ -1,14 +1,17 @@
 //! `gongji reenter`: enters the payments and cancellations again that a restored ledger has lost.
 
+use super::export::line::format_stamp;
 use super::{backup, family_aid};
 use crate::cli_error::{CliError, Exit};
 use crate::person_key::read_key;
 use crate::remote::connect::{Nodes, connect};
 use crate::show::{self, Output};
 use client::trust::Purpose;
+use client::v1::Restore;
 use client::{Client, Reason, Yuan};
-use gateway::reentry::{Difference, Doubt, Hold, Interruption, Report, TillRow, reenter};
+use gateway::reentry::{Difference, Doubt, Hold, Interruption, Report, TillRow, last_restore, reenter};
 use gateway::{IdentityDocument, KeyStatus, OddNumbers, PersonKey, check, ids};
+use ledger::Stamp;
 use serde_json::json;
 use spreadsheet::text::parse_day;
 use spreadsheet::{TableInput, TableReader, read_file, yuan};
@@ -30,6 +33,7 @@ const COLUMNS: &[&str] = &[
     "clr_type",
     "clr_optins",
     "setl_time",
+    "exported_at",
 ];
 
 #[derive(Debug, clap::Args)]
@@ -62,21 +66,57 @@ fn lost_after(text: &str) -> Result<SystemTime, String> {
 
 pub async fn run(args: ReenterArgs) -> Result<Exit, CliError> {
     let key = read_key(&args.person_key)?;
-    let rows = read_file(&args.file, |file| read_rows(file, &key, args.no_family_aid))?;
+    let TillFile { rows, exported_at } =
+        read_file(&args.file, |file| read_rows(file, &key, args.no_family_aid))?;
     let province = rows.first().and_then(|row| ids::province(&row.institution)).unwrap_or("NN").to_owned();
     connect(&args.nodes, Purpose::Read).await?;
     let client = args.nodes.client()?;
-    check_key(&client, &key).await?;
+    let key_status = check_key(&client, &key).await?;
+    let restore = last_restore(&client).await.map_err(explain)?;
+    if let Some((restore, exported_at)) = restore.as_ref().zip(exported_at) {
+        check_age(restore, exported_at)?;
+    }
     if !args.dry_run {
         let comparison = reenter(&client, rows.clone(), args.lost_after, true).await.map_err(explain)?;
         check_kept_bills(&comparison, args.no_family_aid)?;
     }
     let report = reenter(&client, rows, args.lost_after, args.dry_run).await.map_err(explain)?;
+    // Below rule level 9, no province can report.
+    let has_reported = key_status != KeyStatus::NotRequired
+        && restore.is_some_and(|restore| !restore.catching_up.contains(&province));
     match args.output {
         Output::Json => print_json(&report),
-        _ => print(&report, &province, args.dry_run),
+        _ => print(&report, Some(&*province).filter(|_| !has_reported), args.dry_run),
+    }
+    if has_reported && report.entered > 0 {
+        return Err(reported_too_early(&province));
     }
     Ok(if report.differences.is_empty() { Exit::Done } else { Exit::Differs })
+}
+
+/// Until a restore, tills may cancel the bills that it loses. From then on, the gateways hold these cancellations.
+fn check_age(restore: &Restore, exported_at: Stamp) -> Result<(), CliError> {
+    let restored_at = Stamp(restore.restored_at.map_or(0, |time| time.seconds.unsigned_abs() * 1_000));
+    // The machine that has restored the ledger may have had a clock that was ahead.
+    if exported_at >= restored_at || restored_at > node::host::clock::now() {
+        return Ok(());
+    }
+    let message =
+        tr!("the file is older than the restore of {time}; nothing was entered", format_stamp(restored_at));
+    Err(CliError::new(Exit::Differs, message)
+        .because(tr!("it may lack cancellations, and would charge the donors for cancelled bills"))
+        .next(tr!("ask the hospital for a new file")))
+}
+
+fn reported_too_early(province: &str) -> CliError {
+    CliError::new(
+        Exit::Differs,
+        tr!("province {province} has reported too early that it has caught up", province),
+    )
+    .because(tr!(
+        "this file is entered, but tills pay out in cash the aid of lost bills that are in other files"
+    ))
+    .next(format!("gongji send report-caught-up --province {province} --withdrawn"))
 }
 
 /// The bills that the ledger has kept may show a fault of the whole file, which its lost bills would hide.
@@ -104,9 +144,9 @@ fn check_kept_bills(comparison: &Report, no_family_aid: bool) -> Result<(), CliE
 }
 
 /// With another key, the ledger knows no patient, and each lost bill would be claimed from its patient.
-async fn check_key(client: &Client, key: &PersonKey) -> Result<(), CliError> {
+async fn check_key(client: &Client, key: &PersonKey) -> Result<KeyStatus, CliError> {
     match KeyStatus::ask(client, key).await? {
-        KeyStatus::Recorded | KeyStatus::NotRequired => Ok(()),
+        status @ (KeyStatus::Recorded | KeyStatus::NotRequired) => Ok(status),
         KeyStatus::Foreign => Err(check::foreign_key()),
         KeyStatus::NoneRecorded => {
             Err(CliError::new(Exit::Differs, tr!("the ledger has no fingerprint to check this key with"))
@@ -144,8 +184,15 @@ fn explain(interruption: Interruption) -> CliError {
     }
 }
 
-/// Reads the rows with aid, and puts them in the order of time.
-fn read_rows(file: impl TableInput, key: &PersonKey, no_family_aid: bool) -> Result<Vec<TillRow>, String> {
+/// The rows with aid, in the order of time.
+#[derive(Debug)]
+struct TillFile {
+    rows: Vec<TillRow>,
+    /// The time at which the oldest of them was exported.
+    exported_at: Option<Stamp>,
+}
+
+fn read_rows(file: impl TableInput, key: &PersonKey, no_family_aid: bool) -> Result<TillFile, String> {
     let mut reader = TableReader::open_export(file, &[COLUMNS, &[COLUMNS, &[family_aid::COLUMN]].concat()])?;
     if !no_family_aid && !reader.has(family_aid::COLUMN) {
         return Err(tr!(
@@ -153,6 +200,7 @@ fn read_rows(file: impl TableInput, key: &PersonKey, no_family_aid: bool) -> Res
         ));
     }
     let mut rows = Vec::new();
+    let mut export_times = Vec::new();
     let mut cancelled_without_aid = HashSet::new();
     while reader.advance_past_totals("setl_id")? {
         if reader.cell("acct_mulaid_pay")?.trim().is_empty() {
@@ -160,8 +208,9 @@ fn read_rows(file: impl TableInput, key: &PersonKey, no_family_aid: bool) -> Res
             return Err(tr!("line {line}, column {column:?}: {why}", reader.line(), "acct_mulaid_pay", why));
         }
         if family_aid::aid_of_ledger(&reader)? != 0 {
-            let (day, time) =
-                reader.read("setl_time", &tr!("time such as 2026-10-03 09:15:00"), parse_time)?;
+            let expected = tr!("time such as 2026-10-03 09:15:00");
+            let (day, time) = reader.read("setl_time", &expected, parse_time)?;
+            export_times.push(reader.read("exported_at", &expected, parse_stamp)?);
             rows.push(read_row(&reader, key, day, time)?);
         } else {
             cancelled_without_aid.extend(cancelled_bill(&reader));
@@ -180,7 +229,7 @@ fn read_rows(file: impl TableInput, key: &PersonKey, no_family_aid: bool) -> Res
             rows.swap(earlier, index);
         }
     }
-    Ok(rows)
+    Ok(TillFile { rows, exported_at: export_times.into_iter().min() })
 }
 
 /// The settlement that a valid row without aid cancels. Nothing is entered from such a row, so it may be incomplete.
@@ -198,6 +247,11 @@ fn parse_time(text: &str) -> Option<(String, String)> {
         time.split([':', '.', '+']).take(3).map(|part| part.trim().parse().ok()).collect();
     let parts: Vec<String> = parts.into_iter().flatten().map(|part| format!("{part:02}")).collect();
     Some((parse_day(day)?, parts.join(":")))
+}
+
+fn parse_stamp(text: &str) -> Option<Stamp> {
+    let (day, time) = parse_time(text)?;
+    backup::parse_time(&format!("{day}T{time}"))
 }
 
 fn read_row(
@@ -352,7 +406,7 @@ fn duty(difference: &Difference, is_dry_run: bool) -> String {
     }
 }
 
-fn print(report: &Report, province: &str, is_dry_run: bool) {
+fn print(report: &Report, catching_up: Option<&str>, is_dry_run: bool) {
     for difference in &report.differences {
         let Difference { institution, setl_id, ledger, reason, paid_as, hold, .. } = difference;
         let reason = reason.map(|reason| format!(" ({})", reason.as_str_name())).unwrap_or_default();
@@ -382,8 +436,9 @@ fn print(report: &Report, province: &str, is_dry_run: bool) {
         report.entered,
         report.differences.len()
     ));
-    // The report cannot be taken back, so it is not advised while rows are in doubt.
-    if !is_dry_run && report.differences.iter().all(|bill| bill.doubt.is_none()) {
+    if let Some(province) = catching_up.filter(|_| !is_dry_run)
+        && report.differences.iter().all(|bill| bill.doubt.is_none())
+    {
         show::line(tr!(
             "next, once the files of all hospitals are in, with the province's certificate: gongji send report-caught-up --province {province}",
             province
@@ -396,7 +451,8 @@ mod tests {
     use super::*;
 
     fn read(rows: &str) -> Result<Vec<TillRow>, String> {
-        read_rows(format!("{}\n{rows}", COLUMNS.join(",")).as_bytes(), &PersonKey::new("made-up-key"), true)
+        let table = format!("{}\n{}", COLUMNS.join(","), rows.replace('\n', ",2026/10/4 8:00\n"));
+        read_rows(table.as_bytes(), &PersonKey::new("made-up-key"), true).map(|file| file.rows)
     }
 
     #[test]

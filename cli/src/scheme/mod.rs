@@ -81,7 +81,7 @@ pub enum SchemeCommand {
         /// The date from which this is in force (+08:00). Today, or soon, means in one minute, and now in ten seconds
         #[arg(long, value_name = "YYYY-MM-DD", value_parser = date_or_soon)]
         from: String,
-        /// The seconds after which an application for quota lapses [default: 600]
+        /// The seconds after which an application for quota lapses [default: unchanged, at first 600]
         #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u32).range(1..=86_400))]
         application_seconds: Option<u32>,
     },

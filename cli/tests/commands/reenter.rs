@@ -18,9 +18,9 @@ use std::task::Poll;
 use std::time::{Duration, SystemTime};
 
 const HEADINGS: &str = "fixmedins_code,setl_id,init_setl_id,vali_flag,medins_setl_id,psn_no,psn_cert_type,certno,\
-    acct_mulaid_pay,insutype,clr_type,clr_optins,setl_time,family_aid_pay";
+    acct_mulaid_pay,insutype,clr_type,clr_optins,setl_time,exported_at,family_aid_pay";
 const CHINESE: &str = "定点医药机构编号,结算ID,原结算ID,有效标志,医药机构结算ID,人员编号,人员证件类型,证件号码,\
-    个人账户共济支付金额（元）,险种类型,清算类别,清算经办机构,结算时间,家庭共济支付金额";
+    个人账户共济支付金额（元）,险种类型,清算类别,清算经办机构,结算时间,导出时间,家庭共济支付金额";
 
 /// What the backup has of the bill A, whose aid is 200.00.
 #[derive(Clone, Copy, PartialEq)]
@@ -236,7 +236,8 @@ fn write_rows(file: &Path, number: usize, rows: &[&str], today: &str) {
             format!("{number}{}", value("card=", ""))
         };
         let patient = format!("N{number}{},01,TEST-ID-{card}", value("psn=", ""));
-        let rest = format!("390,11,{ZHENGZHOU},{} 23:59:59,{}", value("day=", today), value("family=", "0"));
+        let times = format!("{} 23:59:59,{} 08:00", value("day=", today), value("exported=", "2098-01-05"));
+        let rest = format!("390,11,{ZHENGZHOU},{times},{}", value("family=", "0"));
         lines.push(format!("{},{ids},{patient},{},{rest}", value("at=", HOSPITAL), words[1]));
     }
     if rows[0].contains("family=unknown") {
@@ -420,6 +421,26 @@ async fn nothing_is_entered_from_a_file_that_a_kept_bill_contradicts() {
     write_rows(&file, 0, &["A 260 family=unknown", "B 50"], &today(&new));
     reenter(&new, &file, &["--no-family-aid"]).await.failed(8, "add the column family_aid_pay");
     assert_eq!(new.national().relation(&relation).await.expect("the relation").value.used, "210.00");
+    new.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_file_from_before_the_restore_is_refused_and_an_early_report_is_withdrawn() {
+    let (dir, old) = start_single_node().await;
+    let (new, _, relation) = restored(dir.path(), old).await;
+    let file = dir.path().join("tills.csv");
+    write_rows(&file, 0, &["B 50", "C 20 exported=2026-01-05"], &today(&new));
+    reenter(&new, &file, &[]).await.failed(8, "older than the restore");
+    assert_eq!(new.national().relation(&relation).await.expect("the relation").value.used, "200.00");
+
+    let report = ["send", "report-caught-up", "--province", "41", "--caller", "province:41"];
+    new.gongji(report).await.done("done at");
+    write_rows(&file, 0, &["B 50", "C 301"], &today(&new));
+    reenter(&new, &file, &[]).await.failed(8, "report-caught-up --province 41 --withdrawn");
+    new.gongji([&report[..], &["--withdrawn"]].concat()).await.done("done at");
+    let restore = new.gongji(["query", "restore", "--institution", HOSPITAL, "-o", "json"]).await.json(0);
+    assert_eq!(restore["restore"]["catching_up"], serde_json::json!(["32", "41"]), "{restore}");
+    assert_eq!(restore["restore"]["lost_bills"], serde_json::json!(["C0"]), "{restore}");
     new.node.shutdown().await;
 }
 

@@ -121,7 +121,16 @@ impl Client {
 
     /// The last restore, with the provinces that are still catching up. None if the ledger was never restored.
     pub async fn restore(&self) -> Result<Read<Option<pb::Restore>>, Error> {
-        let request = pb::GetRestoreRequest { consistency: self.consistency.into() };
+        self.restore_for("").await
+    }
+
+    /// The same, with the bills that an institution has reported as lost.
+    pub async fn restore_for(
+        &self,
+        institution: impl Into<String>,
+    ) -> Result<Read<Option<pb::Restore>>, Error> {
+        let request =
+            pb::GetRestoreRequest { institution: institution.into(), consistency: self.consistency.into() };
         Ok(ask!(self.get_restore(request) -> restore))
     }
 

@@ -50,6 +50,11 @@ impl Front {
 
 /// The aid in a claim, or the refusal of that claim.
 async fn certain_aid(ledger: &LedgerClient, data: &Fields) -> Result<AidSum, GatewayError> {
+    if let Some(bill) = ledger.lost_bills().await.map_err(unanswered)?.first() {
+        return Err(refusal(&format!(
+            "结算 {bill} 的共济支付在账本恢复时丢失，尚未补记或改记为现金。请联系经办机构，处理后重新申报"
+        )));
+    }
     let period = data.text("begndate").zip(data.text("enddate"));
     let Some(days) = period.and_then(|(from, to)| clock::days(&from, &to, MAX_CLAIM_DAYS)) else {
         if may_have_recent_aid(ledger).await.map_err(unanswered)? {

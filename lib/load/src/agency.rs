@@ -100,6 +100,8 @@ pub struct Agency {
     pub(crate) is_outside: bool,
     /// True if an opening balance may follow other credits.
     pub(crate) allow_credited: bool,
+    /// True if a load of persons has found that daily exports keep them current.
+    pub(crate) has_exports: bool,
     pub(crate) clock: ClusterClock,
     deadline: Duration,
     /// The highest log index of any answer.
@@ -128,6 +130,7 @@ impl Agency {
             rule_level: info.rule_level,
             is_outside: province.accounts_outside,
             allow_credited: false,
+            has_exports: false,
             clock,
             deadline,
             last_index: Cell::new(index),

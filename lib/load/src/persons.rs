@@ -5,10 +5,11 @@ use crate::book::BookRows;
 use crate::book::cells::{PERSON, YES_OR_NO};
 use crate::row::{LoadRow, ReadRow, Verdict};
 use client::v1::transaction::Call;
-use client::{Insurance, InsuranceStatus as Status, Reason, v1};
+use client::{Insurance, InsuranceStatus as Status, Outcome, Reason, v1};
 use ledger::rules::insurer::Present;
 use provinces::areas;
 use runtime::CliError;
+use std::time::UNIX_EPOCH;
 use uuid::Uuid;
 
 pub(crate) const INSURANCES: &[(Insurance, &[&str])] = &[
@@ -98,7 +99,14 @@ impl LoadRow for PersonRow {
     const NAME: &str = "persons";
     const MAX_BATCHES_IN_FLIGHT: usize = 4;
 
-    async fn prepare(_agency: &mut Agency, _rows: u64) -> Result<(), CliError> {
+    async fn prepare(agency: &mut Agency, _rows: u64) -> Result<(), CliError> {
+        if agency.has_level(ledger::level::EXPORT_REPORTS) {
+            // The ledger refuses a report that is older than the last one.
+            let report = v1::ReportExport { written_at: Some(UNIX_EPOCH.into()), digest: None };
+            let outcome = agency.forecast(Call::ReportExport(report)).await?;
+            agency.has_exports =
+                matches!(outcome, Outcome::Refused(refused) if refused.reason == Reason::EffectiveInPast);
+        }
         Ok(())
     }
 
@@ -197,8 +205,8 @@ impl PersonRow {
         };
         let is_between_jobs = agency.has_level(ledger::level::INSURANCE_ORDER)
             && presence.insurance().is_some_and(Present::is_between_jobs);
-        Ok(match agency.person(self.person).await? {
-            Some(person) if person.provisional && may_replace(&person) => Step::Enrol,
+        let step = match agency.person(self.person).await? {
+            Some(person) if person.provisional && may_replace(&person) => return Ok(Step::Enrol),
             Some(person) if self.names_area_of(&person) => self.step_for_enrolled(&person),
             // An enrolment would end her relations, although she has no new job, or has only moved within the province.
             person
@@ -211,6 +219,13 @@ impl PersonRow {
             None if presence == Presence::Untold => Step::Enrol,
             _ if is_in_force && !matches!(presence, Presence::InForce(_)) => Step::Enrol,
             _ => rejected(tr!("the person is insured in another area")),
+        };
+        // Only an update can tell if its file is older than the last export.
+        Ok(match step {
+            Step::Enrol | Step::SetStatus { .. } if agency.has_exports => {
+                rejected(tr!("your daily exports keep this person current: load the row with --update"))
+            }
+            step => step,
         })
     }
 

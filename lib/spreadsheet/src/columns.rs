@@ -43,6 +43,7 @@ pub const ALIASES: &[Aliases] = &[
     aliases("clr_type", &["清算类别"]),
     aliases("clr_optins", &["清算经办机构"]),
     aliases("setl_time", &["结算时间"]),
+    aliases("exported_at", &["导出时间"]),
     aliases("area", &["统筹区", "统筹区代码"]),
     aliases("from", &["生效日期"]),
     aliases("floor", &["保留金额", "安全保障基线"]),

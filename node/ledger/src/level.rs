@@ -297,3 +297,6 @@ pub const CATCH_UP: u16 = 9;
 
 /// The ledger knows the file of each export, and refuses one that a newer export has replaced (rule `person-export`).
 pub const EXPORT_DIGESTS: u16 = 9;
+
+/// The ledger notes the time at which a person's areas change, so that a load can tell an outdated row.
+pub const MOVE_TIMES: u16 = 9;

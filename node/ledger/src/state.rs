@@ -260,7 +260,7 @@ pub struct State {
     /// The fingerprints of the pseudonymisation keys. There is one record at most.
     pub person_keys: Map<(), Vec<KeyFingerprint>>,
     /// The bills that institutions have reported as lost, with the time of the report.
-    pub lost_bills: Table<(Institution, Reference), Stamp>,
+    pub lost_bills: EvictableMap<(Institution, Reference), Stamp>,
 
     // Indexes, which can be rebuilt from the records. Each has a line in `schema::INDEX_SPECS`.
     /// Pairs of payer and payee that owe each other something in a month.

@@ -3,7 +3,7 @@
 use crate::stage::Stage;
 use crate::stage::names::institution;
 use ledger::Reference;
-use ledger::query::catch_up::{LastRestore, may_be_lost};
+use ledger::query::catch_up::{LastRestore, lost_bills, may_be_lost};
 
 /// Lets the log jump, as a restore does.
 fn restore(stage: &mut Stage) -> LastRestore {
@@ -31,6 +31,9 @@ fn a_province_catches_up_with_each_restore_until_it_reports() {
         assert!(is_jiangsu_catching_up(&stage, restore));
         run(&mut stage, &["report-caught-up province=32"]);
         assert!(!is_jiangsu_catching_up(&stage, restore));
+        run(&mut stage, &["report-caught-up province=32 withdrawn=yes"]);
+        assert!(is_jiangsu_catching_up(&stage, restore));
+        run(&mut stage, &["report-caught-up province=32"]);
     }
 }
 
@@ -72,9 +75,11 @@ fn a_reported_bill_stays_lost_until_the_ledger_has_a_record_of_it() {
         &["report-lost-bill bill=paid", "report-lost-bill bill=void", "report-caught-up province=41"],
     );
     assert_eq!(lost(&stage), [true, true, false]);
+    let listed = |stage: &Stage| lost_bills(&stage.state, institution("hospital").expect("a code")).count();
+    assert_eq!(listed(&stage), 2);
     run(&mut stage, &["settle beneficiary=bert institution=hospital amount=100 bill=paid"]);
     run(&mut stage, &["revise-bill bill=void revision=1 beneficiary=bert amount=0 by=hospital"]);
-    assert_eq!(lost(&stage), [false; 3]);
+    assert_eq!((lost(&stage), listed(&stage)), ([false; 3], 0));
 
     // A spreadsheet has dropped the leading zeros of a bill that was entered again.
     run(&mut stage, &["settle beneficiary=bert institution=hospital amount=100 bill=9"]);

@@ -2913,7 +2913,8 @@ pub struct SetAccountKeeping {
     /// the province has frozen there, and pays from quotas only.
     #[prost(bool, tag = "3")]
     pub outside: bool,
-    /// The seconds after which an application lapses, from 1 to 86400. The default is 600.
+    /// The seconds after which an application lapses, from 1 to 86400. Without it, they stay as they are, at
+    /// first 600.
     #[prost(uint32, optional, tag = "4")]
     pub application_seconds: ::core::option::Option<u32>,
 }
@@ -3548,6 +3549,9 @@ pub struct ReportCaughtUp {
     /// The province, by its two digits.
     #[prost(string, tag = "1")]
     pub province: ::prost::alloc::string::String,
+    /// True to take back a report that was too early. The province is then catching up again.
+    #[prost(bool, tag = "2")]
+    pub withdrawn: bool,
 }
 impl ::prost::Name for ReportCaughtUp {
     const NAME: &'static str = "ReportCaughtUp";
@@ -7340,6 +7344,10 @@ pub struct Person {
     /// The office, if it was merged into `area`: six digits.
     #[prost(string, tag = "19")]
     pub office: ::prost::alloc::string::String,
+    /// The time at which the area of the insurance or of the account has last changed. Absent if none has from
+    /// rule level 9 on.
+    #[prost(message, optional, tag = "20")]
+    pub moved_at: ::core::option::Option<::prost_types::Timestamp>,
 }
 impl ::prost::Name for Person {
     const NAME: &'static str = "Person";
@@ -11687,11 +11695,14 @@ impl ::prost::Name for PersonKeys {
     }
 }
 /// The request for the last restore.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct GetRestoreRequest {
     /// The consistency of the answer.
     #[prost(message, optional, tag = "1")]
     pub consistency: ::core::option::Option<Consistency>,
+    /// The institution whose lost bills the answer lists. It may be empty.
+    #[prost(string, tag = "2")]
+    pub institution: ::prost::alloc::string::String,
 }
 impl ::prost::Name for GetRestoreRequest {
     const NAME: &'static str = "GetRestoreRequest";
@@ -11735,6 +11746,10 @@ pub struct Restore {
     /// The provinces that have not reported that they have caught up, by their two digits.
     #[prost(string, repeated, tag = "3")]
     pub catching_up: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The first 100 bills that the request's institution has reported as lost, and of which the ledger still has no
+    /// record. Empty for a caller that may not read its bills.
+    #[prost(string, repeated, tag = "4")]
+    pub lost_bills: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
 impl ::prost::Name for Restore {
     const NAME: &'static str = "Restore";

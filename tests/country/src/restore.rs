@@ -28,7 +28,7 @@ pub const RESENT: &str = "a bill that a restore has lost is sent again";
 const LOST_STEPS: usize = 14;
 const PATIENTS_MEANWHILE: usize = 4;
 const HEADINGS: &str = "fixmedins_code,setl_id,init_setl_id,vali_flag,medins_setl_id,psn_no,psn_cert_type,certno,\
-    acct_mulaid_pay,insutype,clr_type,clr_optins,setl_time,family_aid_pay\n";
+    acct_mulaid_pay,insutype,clr_type,clr_optins,setl_time,family_aid_pay,exported_at\n";
 
 pub async fn lose_and_restore(country: &mut Country, processes: &mut Processes) {
     let senders = judge::compare_senders(country).await;
@@ -291,7 +291,8 @@ fn command(country: &Country, province: &str, new: &[Row], void: &[Row]) -> Invo
             "{code},{setl_id},{original},{flag},{msgid},{psn_no},01,{number},{},",
             yuan(row.aid + row.family_aid)
         );
-        table += &format!("{insutype},{clr_type},{},{setl_time},{}\n", &code[1..7], yuan(row.family_aid));
+        table += &format!("{insutype},{clr_type},{},{setl_time},{}", &code[1..7], yuan(row.family_aid));
+        table += &format!(",{}\n", country.clock.date_time());
     }
     let folder = country.folder.join(format!("province-{province}"));
     let file = folder.join("tills.csv");

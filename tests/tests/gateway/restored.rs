@@ -154,11 +154,15 @@ fn no_till_pays_lost_aid_out_in_cash() {
         hospital.catch_up().await;
         hospital.cancel(&ordinary).await;
         hospital.assert_waits("2208", &unpaid.cancellation_data()).await;
+        let period = json!({"begndate": unpaid.day(), "enddate": unpaid.day()});
+        let claim = Row::sums(std::slice::from_ref(&unpaid), period);
+        hospital.assert_waits("3203", &claim).await;
 
         // The patient has paid, and the hospital has booked that as cash.
         let in_cash = TillRow { is_void: true, ..above_quota };
         reenter(&hospital.client, vec![in_cash], None, false).await.expect("an answer");
         assert_eq!(hospital.cancel(&unpaid).await.aid(), 0);
+        hospital.compare("3203", &claim).await;
     });
 }
 

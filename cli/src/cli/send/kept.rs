@@ -4,11 +4,22 @@ use super::verbs::{Field, Form, Verb};
 use desk::versions::Setting;
 use serde_json::Value;
 
-/// The fields that name a setting and its date, and those of an institution that other transactions change.
-const NAMING: [&str; 9] =
-    ["province", "area", "premium", "year", "effective", "from", "institution", "kind", "relation"];
+/// The fields that name a setting and its date, and those of a record that a command always gives.
+const NAMING: [&str; 11] = [
+    "province",
+    "area",
+    "premium",
+    "year",
+    "effective",
+    "from",
+    "institution",
+    "kind",
+    "relation",
+    "person",
+    "insurance",
+];
 /// The verbs that replace a part of a record, which has no dated versions.
-const RECORD_VERBS: [&str; 2] = ["register_institution", "set_direct_limits"];
+const RECORD_VERBS: [&str; 3] = ["enrol_person", "register_institution", "set_direct_limits"];
 
 /// The fields of a verb that keep their values unless they are named. One of a oneof must be named in any case.
 pub fn kept_fields(verb: &Verb) -> impl Iterator<Item = &Field> {

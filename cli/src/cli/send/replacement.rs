@@ -70,6 +70,10 @@ fn require(call: &Call, flag: &str) -> Result<(), CliError> {
 async fn read_record(client: &Client, call: &Call) -> Result<Option<Value>, Error> {
     let text = |name: &str| call.fields[name].as_str().unwrap_or_default();
     Ok(match call.verb.name.as_str() {
+        "enrol_person" => match client.person(text("person")).await {
+            Err(Error::Absent { .. }) => None,
+            found => Some(json!({"retired": found?.value.retired})),
+        },
         "register_institution" => match client.institution(text("institution")).await {
             Err(Error::Absent { .. }) => Some(json!({"wallet_open": false})),
             found => Some(json!({"wallet_open": found?.value.wallet_open})),

@@ -102,7 +102,7 @@ fn parse_line(text: &str, missing_ids: MissingIds, keys: &mut LineKeys) -> Resul
     }
     if needs_request_id(&transaction) {
         let problem = "is missing, so a copy of these lines would book the amount again. Give the line a request_id (a \
-                       UUIDv7), or a settlement its bill";
+                       UUIDv7), or send a bill as revise_bill";
         return Err(Malformed { field: "request_id".into(), problem: problem.into() });
     }
     if missing_ids == MissingIds::Derive {
@@ -112,14 +112,16 @@ fn parse_line(text: &str, missing_ids: MissingIds, keys: &mut LineKeys) -> Resul
     Ok(LineRequest { transaction, key: None })
 }
 
-/// True for a transaction with an amount that the ledger would book again: it has neither a bill nor the reference of a
-/// booking. The reference of a payment does not count, because it need not be unique.
+/// True for a transaction with an amount that the ledger would book again: it has neither a revision nor the reference of a
+/// booking. The reference of a payment need not be unique, and its bill can be paid again after a refund.
 pub fn needs_request_id(transaction: &Transaction) -> bool {
-    let is_booking =
-        matches!(transaction.call, Some(Call::BookCredit(_) | Call::DebitAccount(_) | Call::FundQuota(_)));
-    let is_unnumbered = |call: &serde_json::Value| call.get("amount").is_some() && call.get("bill").is_none();
+    let is_numbered = matches!(
+        transaction.call,
+        Some(Call::ReviseBill(_) | Call::BookCredit(_) | Call::DebitAccount(_) | Call::FundQuota(_))
+    );
+    let has_amount = |call: &serde_json::Value| call.get("amount").is_some();
     let fields = json::without_defaults(transaction);
-    !is_booking && fields.as_object().is_some_and(|fields| fields.values().any(is_unnumbered))
+    !is_numbered && fields.as_object().is_some_and(|fields| fields.values().any(has_amount))
 }
 
 #[cfg(test)]
@@ -182,7 +184,8 @@ mod tests {
             (r#"{"credit_account":{"amount":"1.00"}}"#, false),
             (r#"{"refund":{"amount":"1.00"}}"#, false),
             (r#"{"request_id":"019b2a3c-4d5e-7f60-8123-456789abcdef","refund":{"amount":"1.00"}}"#, true),
-            (r#"{"settle":{"amount":"1.00","bill":"B-1"}}"#, true),
+            (r#"{"settle":{"amount":"1.00","bill":"B-1"}}"#, false),
+            (r#"{"revise_bill":{"amount":"1.00","bill":"B-1","revision":1}}"#, true),
             (CREDIT, true),
             (r#"{"tick":{}}"#, true),
         ] {

@@ -77,6 +77,19 @@ async fn the_last_export_does_not_undo_what_has_happened_on_its_day() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_old_first_load_does_not_undo_an_export() {
+    let secured = Secured::with_areas().await;
+    let first = "certno,insurance,area,status\nTEST-1,310,320500,stopped\n";
+    secured.load("32", "persons", "first.csv", first, &[]).await.done("");
+    secured.update("32", "TEST-1,310,320500,1,,\n", &[]).await.done("");
+    let again = secured.load("32", "persons", "copy.csv", first, &[]).await.json(3);
+    let rejects = fs::read_to_string(again["rejects"].as_str().expect("a file")).expect("read");
+    assert!(rejects.contains("load the row with --update"), "{rejects}");
+    assert_eq!(secured.facts("TEST-1").await, "310 320500 Normal");
+    secured.cluster.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn exports_that_repeat_themselves_are_loaded() {
     let secured = Secured::with_two_employees().await;
     let jiangsu = secured.cluster.acting_as(Caller::province("32"));

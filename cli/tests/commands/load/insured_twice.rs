@@ -71,6 +71,16 @@ async fn the_nation_reviews_and_loads_conflicts_and_disputed_deaths() {
     assert_eq!(secured.person("TEST-2").await.died_on.as_deref(), Some("2026-01-05"));
     assert_eq!(secured.facts("TEST-3").await, "310 410100 Normal retired");
 
+    // The nation changes its mind, and the old file does not undo that.
+    let cluster = &secured.cluster;
+    let third = secured.person("TEST-3").await.person;
+    for area in ["320500", "410100"] {
+        cluster.later(std::time::Duration::from_secs(2));
+        cluster.done(cluster.national().enrol_person(&third, client::Insurance::Employee, area)).await;
+        let has_moved = load(&[]).await.out.contains("has moved since this export");
+        assert_eq!(has_moved, area == "320500");
+    }
+
     // Another province's file is no conflict, and a file of strangers no export.
     assert!(secured.update("41", "TEST-1,310,320500,2,,\n", &[]).await.json(3)["conflicts"].is_null());
     let strangers = secured.update("32", "TEST-9,310,320500,死亡,,\n", &["--known-only"]).await;

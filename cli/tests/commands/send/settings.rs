@@ -115,6 +115,11 @@ async fn records_keep_what_is_not_named_and_silence_decides_nothing() {
     send(&secured, "32", &format!("enrol-person --person {child} --insurance resident --area 320500"))
         .await
         .done("");
+    send(&secured, "32", &format!("set-retired --person {child} --retired true")).await.done("");
+    send(&secured, "32", &format!("enrol-person --person {child} --insurance employee --area 320500"))
+        .await
+        .done("");
+    assert_eq!(read(&secured, &format!("persons/{child}"), "/person/retired").await, true);
     let import = format!(
         "import-relation --donor {DAUGHTER} --beneficiary {child} --kinship child --since 2025-03-01 --direct-month-max 1000 -o json"
     );

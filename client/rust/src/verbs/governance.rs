@@ -76,7 +76,7 @@ impl Client {
 
     /// Says that a province has entered again what a restore has lost.
     pub fn report_caught_up(&self, province: impl Into<String>) -> Call<pb::ReportCaughtUp> {
-        Call::new(self, pb::ReportCaughtUp { province: province.into() })
+        Call::new(self, pb::ReportCaughtUp { province: province.into(), withdrawn: false })
     }
 
     /// Sets an area's tariff for a premium of a year, from a date on. Any amount is allowed, unless

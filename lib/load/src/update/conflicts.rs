@@ -9,6 +9,7 @@ use crate::book::{Book, BookRows, exported};
 use crate::sorter::ExternalSorter;
 use client::{Caller, Client, Insurance, InsuranceStatus as Status, Outcome, Prepared, v1};
 use files::{PartialFile, with_suffix, write_error};
+use prost_types::Timestamp;
 use runtime::{CliError, Exit};
 use serde::{Deserialize, Serialize};
 use spreadsheet::sheet::PlainCsvWriter;
@@ -109,9 +110,32 @@ pub struct Arbiter {
     pub is_dry_run: bool,
 }
 
-fn read(rows: &BookRows) -> Result<(Uuid, Facts, bool), String> {
-    let is_accepted = rows.word("accept", || tr!("yes or no"), YES_OR_NO)?;
-    Ok((rows.person(PERSON)?, Facts::read(rows)?.unwrap_or_default(), is_accepted))
+/// A row of the file.
+struct Claim {
+    line: u64,
+    person: Uuid,
+    facts: Facts,
+    is_accepted: bool,
+    exported_at: Option<SystemTime>,
+}
+
+impl Claim {
+    fn read(rows: &BookRows) -> Result<Claim, String> {
+        Ok(Claim {
+            line: rows.line(),
+            is_accepted: rows.word("accept", || tr!("yes or no"), YES_OR_NO)?,
+            person: rows.person(PERSON)?,
+            facts: Facts::read(rows)?.unwrap_or_default(),
+            exported_at: rows.exported_at()?,
+        })
+    }
+
+    /// True if the person's insurance has moved since the row was exported. A death stays true.
+    fn is_outdated(&self, person: &v1::Person) -> bool {
+        let moved_at =
+            person.moved_at.and_then(|time| SystemTime::try_from(Timestamp { nanos: 0, ..time }).ok());
+        self.facts.status != Status::Deceased && moved_at > self.exported_at
+    }
 }
 
 impl Arbiter {
@@ -126,20 +150,27 @@ impl Arbiter {
         while rows.advance()? {
             let line = rows.line();
             let unreadable = |cause: String| book.read_error(tr!("line {line}: {cause}", line, cause));
-            let (person, facts, is_accepted) = read(&rows).map_err(unreadable)?;
-            if is_accepted && let Some(first) = accepted.insert(person, line) {
+            let claim = Claim::read(&rows).map_err(unreadable)?;
+            if claim.is_accepted
+                && let Some(first) = accepted.insert(claim.person, line)
+            {
                 return Err(unreadable(tr!("line {} accepts the same person", first)));
             }
-            claims.push((line, person, facts, is_accepted));
+            claims.push(claim);
         }
 
-        for (line, person, facts, is_accepted) in claims {
-            let record = optional(self.client.person(person).await)?;
+        for claim in claims {
+            let record = optional(self.client.person(claim.person).await)?;
+            let is_outdated = record.as_ref().is_some_and(|record| claim.is_outdated(record));
+            let Claim { line, person, facts, is_accepted, .. } = claim;
             let decision = match record.as_ref().map(|record| changes(&facts, record)) {
                 None => Decision::Rejected(i18n::reason(client::Reason::PersonUnknown).to_string()),
                 Some(Ok(changes)) if changes.is_empty() => Decision::Settled,
                 _ if !is_accepted => Decision::Open,
                 Some(Err(reason)) => Decision::Rejected(reason),
+                Some(Ok(_)) if is_outdated => {
+                    Decision::Rejected(tr!("the person has moved since this export: wait for the next file"))
+                }
                 Some(Ok(_)) if facts.died_on > Some(wire::format_day(self.clock.today())) => {
                     Decision::Rejected(tr!("the day of the death is in the future"))
                 }

@@ -7,6 +7,7 @@ use crate::level;
 use crate::stamp::{DAY_MS, Stamp};
 use crate::state::{Issuer, State};
 use alloc::vec::Vec;
+use core::ops::Bound::Included;
 
 /// The time for which provinces catch up with a restore from before they could report the end of that.
 const UNREPORTED_MS: u64 = 30 * DAY_MS;
@@ -55,10 +56,6 @@ pub fn may_be_lost(
     bill: Reference,
 ) -> bool {
     let codes = || state.codes_sharing_bills(institution);
-    let is_known = |code| {
-        let issuer = Issuer::Institution(code);
-        state.revisions.get((issuer, bill)).is_some() || state.payment_of_bill(issuer, bill).is_some()
-    };
     let is_catching_up = restore
         .zip(state.institutions.get(institution))
         .is_some_and(|(restore, record)| restore.is_catching_up(state, record.area.province()));
@@ -67,7 +64,24 @@ pub fn may_be_lost(
     let short = Reference::new(bill.as_str().trim_start_matches('0')).filter(|_| restore.is_some());
     let is_misnamed =
         |code| short.is_some_and(|short| state.payment_of_bill(Issuer::Institution(code), short).is_some());
-    (is_catching_up || codes().any(|code| is_marked(code) || is_misnamed(code))) && !codes().any(is_known)
+    (is_catching_up || codes().any(|code| is_marked(code) || is_misnamed(code)))
+        && !is_known(state, institution, bill)
+}
+
+/// The bills that an institution has reported as lost, and of which the ledger still has no record.
+pub fn lost_bills(state: &State, institution: Institution) -> impl Iterator<Item = Reference> {
+    let of_code = |code| {
+        state.lost_bills.range(code, (Included((code, Reference::MIN)), Included((code, Reference::MAX))))
+    };
+    let reported = state.codes_sharing_bills(institution).flat_map(of_code).map(|((_, bill), _)| bill);
+    reported.filter(move |bill| !is_known(state, institution, *bill))
+}
+
+/// True if the ledger has a payment or a revision of a bill.
+fn is_known(state: &State, institution: Institution, bill: Reference) -> bool {
+    state.codes_sharing_bills(institution).map(Issuer::Institution).any(|issuer| {
+        state.revisions.get((issuer, bill)).is_some() || state.payment_of_bill(issuer, bill).is_some()
+    })
 }
 
 /// The time of the last payment up to a log index, or the beginning of 1970 if there is none.

@@ -8,12 +8,14 @@ use crate::level;
 use crate::state::State;
 use serde::{Deserialize, Serialize};
 
-/// Ends the province's catching up with all restores so far (rule `restore-catch-up`). No rule depends on it:
+/// Ends the province's catching up with all restores so far, or resumes it (rule `restore-catch-up`). No rule depends on it:
 /// [`crate::query::catch_up`] tells the gateways.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReportCaughtUp {
     /// The province.
     pub province: Province,
+    /// True if an earlier report was too early.
+    pub withdrawn: bool,
 }
 
 impl Verb for ReportCaughtUp {
@@ -29,7 +31,7 @@ impl Verb for ReportCaughtUp {
         ensure(state.provinces.get(self.province).is_some(), Refusal::ProvinceUnknown)?;
 
         // From here on the report must succeed.
-        state.provinces.get_or_default(self.province).caught_up = Some(state.position);
+        state.provinces.get_or_default(self.province).caught_up = (!self.withdrawn).then_some(state.position);
         Ok(Events::new())
     }
 }

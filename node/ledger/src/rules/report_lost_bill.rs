@@ -30,7 +30,7 @@ impl Verb for ReportLostBill {
         ensure(state.institutions.get(institution).is_some(), Refusal::InstitutionUnknown)?;
 
         // From here on the report must succeed.
-        *state.lost_bills.get_or_default((institution, self.bill)) = state.now;
+        state.lost_bills.set((institution, self.bill), state.now);
         Ok(Events::new())
     }
 }

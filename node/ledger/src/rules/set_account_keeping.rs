@@ -23,7 +23,8 @@ pub struct SetAccountKeeping {
     pub effective: Stamp,
     /// True if the province keeps the accounts in its own book.
     pub outside: bool,
-    /// Seconds after which an application lapses. None stands for the default.
+    /// Seconds after which an application lapses. None keeps what is in force, or is the default below
+    /// `level::KEEPING_IS_CHOSEN`.
     pub application_seconds: Option<u32>,
 }
 
@@ -41,16 +42,18 @@ impl Verb for SetAccountKeeping {
         let is_first_choice = state.lacks_keeping(province);
         let effective = if is_first_choice { effective.max(state.now) } else { effective };
         ensure(effective >= state.now, Refusal::EffectiveInPast)?;
-        let application_seconds = self.application_seconds.unwrap_or(Keeping::default().application_seconds);
-        ensure((1..=MAX_APPLICATION_SECONDS).contains(&application_seconds), Refusal::PolicyOutOfRange)?;
+        let is_in_range = |seconds| (1..=MAX_APPLICATION_SECONDS).contains(&seconds);
+        ensure(self.application_seconds.is_none_or(is_in_range), Refusal::PolicyOutOfRange)?;
         let record = state.provinces.get(province).ok_or(Refusal::ProvinceUnknown)?;
         ensure(record.keeping.iter().flatten().count() < MAX_POLICIES, Refusal::PoliciesFull)?;
         // In the API, `false` looks like a field that was left out by a sender who meant only the seconds.
         let before = record.keeping_at(effective);
         let chooses_ledger = !outside && (before.outside || is_first_choice);
         let changes_seconds = self.application_seconds.is_some_and(|new| new != before.application_seconds);
-        let is_slip = state.rule_level() >= level::KEEPING_IS_CHOSEN && chooses_ledger && changes_seconds;
-        ensure(!is_slip, Refusal::KeepingNotChosen)?;
+        let is_chosen = state.rule_level() >= level::KEEPING_IS_CHOSEN;
+        ensure(!(is_chosen && chooses_ledger && changes_seconds), Refusal::KeepingNotChosen)?;
+        let unnamed = if is_chosen { before } else { Keeping::default() };
+        let application_seconds = self.application_seconds.unwrap_or(unnamed.application_seconds);
 
         // From here on the setting must succeed.
         let keeping = Keeping { outside, application_seconds, set: state.position };

@@ -77,6 +77,9 @@ pub struct MoveRecord {
     /// The change of the other party, if a binding has moved both.
     #[serde(with = "crate::codec::later")]
     pub second: Option<Box<MoveRecord>>,
+    /// The time of the change, from `level::MOVE_TIMES` on.
+    #[serde(with = "crate::codec::later")]
+    pub at: Option<Stamp>,
 }
 
 impl MoveRecord {
@@ -128,6 +131,11 @@ impl State {
         since.last().map_or(self.persons[person].areas(), |change| self.moves[change].of(person).left)
     }
 
+    /// The time at which a person's areas have last changed, if the ledger knows it.
+    pub fn moved_at(&self, person: PersonNo) -> Option<Stamp> {
+        self.moves[self.persons[person].moved?].at
+    }
+
     /// The changes of a person's areas, the newest first. The audit also calls this on corrupt states, so it
     /// follows only links to earlier records, and cannot loop.
     pub(crate) fn moves_of(&self, person: PersonNo) -> impl Iterator<Item = MoveNo> {
@@ -153,7 +161,8 @@ impl State {
     pub(crate) fn record_move(&mut self, person: PersonNo, left: Areas) {
         let record = &self.persons[person];
         if self.rule_level() >= level::MOVE_HISTORY && record.areas() != left {
-            let moved = MoveRecord { person, left, previous: record.moved, second: None };
+            let at = (self.rule_level() >= level::MOVE_TIMES).then_some(self.now);
+            let moved = MoveRecord { person, left, previous: record.moved, second: None, at };
             let change = match self.moves.find(self.position) {
                 Some(change) => {
                     self.moves[change].second = Some(Box::new(moved));

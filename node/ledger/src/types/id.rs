@@ -355,6 +355,10 @@ impl<'de> Deserialize<'de> for Reference {
 }
 
 impl Reference {
+    /// The bounds of all references, for ranges of keys.
+    pub(crate) const MIN: Reference = Reference([0; 64]);
+    pub(crate) const MAX: Reference = Reference([u8::MAX; 64]);
+
     /// The reference, if it is well-formed.
     pub fn new(text: &str) -> Option<Reference> {
         let is_valid = text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_./:".contains(&byte));

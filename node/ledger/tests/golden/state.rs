@@ -293,7 +293,7 @@ fn books(state: &mut State, person: PersonNo, relation: RelationNo) {
     };
     state.applications.add(ApplicationId(HOLD.0), application);
     let left = Areas { insurance: area(410_100), account: area(410_300) };
-    state.moves.add(REFUND.0, MoveRecord { person, left, previous: None, second: None });
+    state.moves.add(REFUND.0, MoveRecord { person, left, previous: None, second: None, at: None });
     state.aliases.add(Person([0xa1; 16]), AliasRecord { person, holders: None });
     state.mergers.set(area(320_700), MergerRecord { pool: area(320_500), month: MONTH });
 }
@@ -312,7 +312,7 @@ fn senders(state: &mut State) {
     state.export_files.set((ledger::Caller::Agency(area(320_500)), ledger::id::FileDigest(904)), AT);
     state.activations.set(9, ledger::state::Activation { index: 905, at: AT });
     state.person_keys.set((), vec![ledger::id::KeyFingerprint(906)]);
-    state.lost_bills.add((hospital(), Reference::new("S-1").expect("a name")), AT);
+    state.lost_bills.set((hospital(), Reference::new("S-1").expect("a name")), AT);
     let name = SenderKey::Name(Reference::new("gateway/41").expect("a name"));
     let key = state.sender_keys.add(name, SenderKeyRecord { latest });
     let links = [Some(SenderLink { key, previous: None }), None, None, None];

@@ -185,7 +185,7 @@ impl Model {
         same!(export_files, self.export_files.len(), |file| self.export_files.get(&file).copied());
         same!(activations, self.activations.len(), |level| self.activations.get(&level).copied());
         same!(person_keys, self.person_keys.iter().count(), |()| self.person_keys.clone());
-        same!(lost_bills, self.lost_bills.len(), |bill| self.lost_bills.get(&bill).copied());
+        same_on_shelf!(lost_bills, self.lost_bills.len(), |bill| self.lost_bills.get(&bill).copied());
         same!(portability, self.portability.len(), |at| self.expected_portability(state, at));
         same_on_shelf!(premiums, self.premiums.len(), |(person, premium, year)| {
             let payment = self.premiums.get(&(state.persons.key(person), premium, year))?;
@@ -332,6 +332,7 @@ impl Model {
                 left,
                 previous,
                 second: second.map(Box::new),
+                at: self.move_times.get(&at).copied(),
             })
         })
     }

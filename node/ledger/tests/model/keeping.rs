@@ -35,7 +35,11 @@ impl Model {
         let switches_by_the_way = !outside
             && (is_open || before.is_some_and(|keeping| keeping.outside))
             && application_seconds.unwrap_or(seconds_before) != seconds_before;
-        let application_seconds = application_seconds.unwrap_or(DEFAULT_APPLICATION_SECONDS);
+        let application_seconds = match application_seconds {
+            Some(named) => named,
+            None if self.rule_level >= level::KEEPING_IS_CHOSEN => seconds_before,
+            None => DEFAULT_APPLICATION_SECONDS,
+        };
         let mut reasons = Reasons::new();
         reasons.add_if(effective < self.now, Refusal::EffectiveInPast);
         reasons.add_if(
@@ -201,6 +205,9 @@ impl Model {
         for (person, left) in areas_of_everybody {
             if self.areas_of(person) != left {
                 self.moves.push((at, (person, left)));
+                if self.rule_level >= level::MOVE_TIMES {
+                    self.move_times.insert(at, self.now);
+                }
             }
         }
     }

@@ -60,3 +60,4 @@ pub const UNCOVERED_RECALLS: u16 = 8;
 
 pub const ACTIVATIONS: u16 = 9;
 pub const KEEPING_IS_CHOSEN: u16 = 9;
+pub const MOVE_TIMES: u16 = 9;

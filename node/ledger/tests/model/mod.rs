@@ -194,6 +194,7 @@ pub struct Model {
     pub applications: BTreeMap<ApplicationId, applications::Application>,
     /// Persons whose areas have changed, with the areas that they have left.
     pub moves: Vec<(Position, (Person, Areas))>,
+    pub move_times: BTreeMap<Position, Stamp>,
     /// Later ids, with the first id of the person who got each.
     pub aliases: BTreeMap<Person, Person>,
     /// Ids that were taken from their records: when that happened, and who got them next.
@@ -265,6 +266,7 @@ impl Model {
             bookings: vec![],
             applications: BTreeMap::new(),
             moves: vec![],
+            move_times: BTreeMap::new(),
             aliases: BTreeMap::new(),
             holders: BTreeMap::new(),
             mergers: BTreeMap::new(),

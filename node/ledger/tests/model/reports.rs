@@ -44,7 +44,10 @@ impl Model {
         if !self.provinces.contains_key(&params.province) {
             return Err(Refusal::ProvinceUnknown);
         }
-        self.caught_up.insert(params.province, at);
+        match params.withdrawn {
+            true => self.caught_up.remove(&params.province),
+            false => self.caught_up.insert(params.province, at),
+        };
         Ok(Vec::new())
     }
 

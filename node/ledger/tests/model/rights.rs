@@ -88,7 +88,7 @@ pub(super) fn kind_may_send(caller: &Caller, call: &Call) -> bool {
             [Caller::National, Caller::Province(area.province())].contains(caller)
         }
         Call::SetProvinceTerms(SetProvinceTerms { province, .. })
-        | Call::ReportCaughtUp(ReportCaughtUp { province })
+        | Call::ReportCaughtUp(ReportCaughtUp { province, .. })
         | Call::SetAccountKeeping(SetAccountKeeping { province, .. }) => {
             [Caller::National, Caller::Province(*province)].contains(caller)
         }

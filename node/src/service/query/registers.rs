@@ -1,7 +1,12 @@
 //! Queries for policies, provinces, areas, tariffs, calendars, keys and the last restore.
 
 use super::{Answered, QueryCall, invalid_field, not_found};
+use crate::service::authorization::Parties;
+use ledger::query::catch_up;
 use proto::v1 as pb;
+
+/// The most lost bills in an answer.
+const MAX_LOST_BILLS: usize = 100;
 
 impl QueryCall<'_> {
     pub async fn get_policy(&self, request: pb::GetPolicyRequest) -> Answered<pb::GetPolicyResponse> {
@@ -35,7 +40,17 @@ impl QueryCall<'_> {
         if reader.ledger.is_none() {
             return Err(not_found("the ledger has not begun"));
         }
+        let mut lost_bills = Vec::new();
+        if !request.institution.is_empty() {
+            let institution =
+                wire::institution_from_proto("institution", &request.institution).map_err(invalid_field)?;
+            if self.viewer.is_party(&reader, &Parties::institution(institution)) {
+                let bills = catch_up::lost_bills(&reader, institution).take(MAX_LOST_BILLS);
+                lost_bills.extend(bills.map(|bill| bill.as_str().to_owned()));
+            }
+        }
         let restore = self.shared.last_restore(&reader).map(|restore| pb::Restore {
+            lost_bills,
             restored_at: Some(wire::stamp_to_proto(restore.at)),
             lost_after: Some(wire::stamp_to_proto(restore.lost_after)),
             catching_up: restore.provinces_catching_up(&reader).iter().map(ToString::to_string).collect(),

@@ -40,6 +40,7 @@ pub fn person_to_proto(state: &State, person: PersonNo) -> pb::Person {
         died_on: record.life().death.map(|death| death.day).write(),
         former_ids: state.former_ids(person).into_iter().map(format_person).collect(),
         provisional: record.is_provisional(),
+        moved_at: state.moved_at(person).map(crate::stamp_to_proto),
         retained: record.retentions(state.now).map(|retention| retained_to_proto(state, retention)).collect(),
     }
 }
