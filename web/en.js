@@ -5,7 +5,7 @@ export const en = {
   ...first,
   person: {
     '': 'Person', first: '{total} yuan can be spent now',
-    suspended: 'Payments are suspended',
+    suspended: 'Payments are suspended', stopped: 'The account is stopped, but donors go on paying',
     'suspended.more': 'Since {since} for {reason}, case {file}.', 'suspended.by': 'Imposed by {office}.',
     former: 'Former ids', 'former.asked': 'That is a former id. These are the records under the present one.',
     releasing: 'The relations are being ended ({cause}), and none of them pays.', order: 'Spent in this order',

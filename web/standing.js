@@ -28,7 +28,7 @@ const keeper = ({ account }) => ({ province: nameOf(placeOf(account.area)) });
 async function estateWords(person) {
   if (!person.account) return t('deceased.no_account');
   if (isOutside(person)) return t('own.outside.more', keeper(person));
-  if (!person.died_on || !person.wallet_active || person.suspension) return t('deceased.heirs');
+  if (!person.died_on || !person.wallet_active || person.suspension || person.account_stop) return t('deceased.heirs');
   const { policy } = await get('/v1/policy');
   const last = day(Date.parse(`${person.died_on}T00:00:00+08:00`) + (policy.last_bill_days ?? DEFAULT_LAST_BILL_DAYS) * DAY_MS);
   return day(now()) <= last ? t('deceased.bills', { last }) : sentences([t('deceased.late', { last }), t('deceased.heirs')]);
@@ -95,6 +95,7 @@ export async function notices(person, asked) {
   const lines = [
     asked.toLowerCase() !== person.person && t('person.former.asked'),
     isDeceased(person) && person.suspension && `${t('person.suspended')}${t('stop')} ${suspensionWords(person.suspension)}`,
+    person.account_stop && `${t('person.stopped')}${t('stop')} ${suspensionWords(person.account_stop)}`,
     transfer && await transferWords(transfer),
     person.releasing !== 'RELEASE_CAUSE_UNSPECIFIED' && t('person.releasing', { cause: word('cause', person.releasing) }),
   ].filter(Boolean);

@@ -4,7 +4,7 @@ import { zh as first } from './first-zh.js';
 export const zh = {
   ...first,
   person: {
-    '': '本人', first: '当前可用 {total} 元', suspended: '已暂停联网结算',
+    '': '本人', first: '当前可用 {total} 元', suspended: '已暂停联网结算', stopped: '个人账户已止付，共济额度仍可使用',
     'suspended.more': '自 {since} 起，原因：{reason}，案号 {file}。', 'suspended.by': '由{office}决定。',
     former: '曾用参保人编号', 'former.asked': '所查编号为曾用编号，以下为现用编号的记录。',
     releasing: '共济关系正在解除（{cause}），均已不能使用。', order: '扣款顺序', cash: '不足部分',

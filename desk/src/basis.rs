@@ -147,7 +147,7 @@ fn person_facts(person: &pb::Person) -> Value {
         "status": person.status,
         "died_on": person.died_on,
         "transfer": person.transfer,
-        "is_suspended": person.suspension.is_some(),
+        "is_suspended": person.suspension.is_some() || person.account_stop.is_some(),
     })
 }
 

@@ -7,8 +7,9 @@ use wire::verbs::{Choice, Field, Form, VERBS, Verb};
 
 // The verbs by the offices that may send them. A test compares them with the table of rights.
 const OF_NATION: &str = "activate_rules adjust_prepayment register_area register_province set_area_open set_calendar \
-    set_policy set_tariff set_time_back";
-const OF_NATION_AND_PROVINCES: &str = "merge_area set_account_keeping set_area_terms set_province_terms";
+    set_policy set_time_back";
+const OF_NATION_AND_PROVINCES: &str =
+    "merge_area set_account_keeping set_area_terms set_province_terms set_tariff";
 const OF_PROVINCES: &str =
     "fund_prepayment move_institution recall_prepayment register_institution replace_institution";
 const OF_PROVINCES_AND_AREAS: &str = "abandon_transfer accept_transfer apply_transfer book_credit complete_transfer \

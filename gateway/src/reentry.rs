@@ -69,6 +69,8 @@ pub struct Difference {
     pub paid_as: Option<(String, String)>,
     /// What keeps a gateway from cancelling the bill in cash. None if nothing needs to, or after a dry run.
     pub hold: Option<Hold>,
+    /// True if the ledger lacks the bill, and gateways let its cancellation pass.
+    pub is_unguarded: bool,
 }
 
 /// The place that says that a bill's cancellation must wait.
@@ -261,8 +263,7 @@ pub async fn reenter(
     let mut bills: BTreeMap<_, Vec<&TillRow>> = BTreeMap::new();
     rows.iter().for_each(|row| bills.entry(row.bill()).or_default().push(row));
     let restore = last_restore(client).await?.as_ref().map(lost_days::times);
-    let lost_after = restore.map(|[_, last]| lost_after.map_or(last, |earlier| earlier.min(last)));
-    let evidence = doubt::Evidence::new(&rows, lost_after);
+    let evidence = doubt::Evidence::new(&rows, restore.map(|[_, last]| last), lost_after);
     let mut doubts = BTreeMap::new();
     for (bill, rows) in &bills {
         let doubt =
@@ -354,6 +355,7 @@ async fn conclude(
     };
     // A cancelled bill moves no money. But the sums of its days would keep its aid, and a reversal would bring it back unpaid.
     let is_missing = payment.is_none() && has_valid_settlement(rows);
+    let is_unguarded = is_missing && !ledger.bill(&ids::bill(row.bill().1)).await?.may_be_lost;
     Ok((till != paid || doubt.is_some() || is_missing).then(|| Difference {
         institution: row.institution.clone(),
         setl_id: row.bill().1.to_owned(),
@@ -364,6 +366,7 @@ async fn conclude(
         doubt,
         paid_as: other_payment.map(|payment| (payment.institution, payment.bill)),
         hold,
+        is_unguarded,
     }))
 }
 

@@ -130,7 +130,8 @@ async function offer(fields, step) {
 
 /** @param {Step} step Says what becomes of the unused quotas of the relations that it ends. */
 function returns(step) {
-  const atOnce = sum(eventsOf(step, 'relation_released').map(one => ({ amount: fen(one.returned) })));
+  // The notes of a release name the part that is retained.
+  const atOnce = sum(eventsOf(step, 'relation_released').map(one => ({ amount: fen(one.returned) + fen(one.retained?.amount ?? '0.00') })));
   const later = eventsOf(step, 'return_delayed').map(one => ({ amount: money(one.amount), day: day(one.returns_at) }));
   return {
     will: [atOnce > 0 && t('will.return', { amount: yuan(atOnce) }), ...later.map(values => t('will.return.later', values))],

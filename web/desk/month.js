@@ -13,6 +13,7 @@ import { linesPage, officeMonth, officeTasks, taskPage } from './month-office.js
 import { payeesTask } from './month-payees.js';
 import { taskBoard } from './month-tasks.js';
 import { officeName } from './names.js';
+import { tariffNotice } from './tariffs.js';
 
 /** @typedef {import('./month-calendar.js').Calendar} Calendar */
 /** @typedef {import('./month-tasks.js').Task} Task */
@@ -83,6 +84,8 @@ export async function monthPage([given, ...below], frame) {
   // A form never stands in for that of another month.
   if (month === given && isNation() && below[0] === 'close' && mayPrepare()) return closePage(month);
   const page = !isNation() && closed.includes(given) && await pageBelow(month, below) || await overview(calendar, month, frame);
+  const notice = below.length === 0 && await tariffNotice(me.office);
+  if (notice) page.append(notice);
   const anchor = ANCHORS.get(below[0]);
   if (anchor) page.querySelector(anchor)?.setAttribute('data-focus', '');
   return page;

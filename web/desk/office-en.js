@@ -84,6 +84,7 @@ export const en = {
     clash: '{day} cannot be both a holiday and a working day.',
     ordinary: 'An ordinary day',
     tariff: 'Tariff',
+    'tariff.missing': 'These areas have no tariff for the resident premium of {year}, so the app cannot pay it:',
     'tariff.hint': 'Yuan, “no limit” or “not offered”.',
     opening: 'Opening',
     'opening.hint': 'Write when it ends, or leave it empty for no end.',

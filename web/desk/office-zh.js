@@ -85,6 +85,7 @@ export const zh = {
     clash: '{day} 不能既是节假日又是调休上班日。',
     ordinary: '普通日期',
     tariff: '缴费标准',
+    'tariff.missing': '下列统筹区尚未设置 {year} 年居民医保缴费标准，群众无法在应用中缴费：',
     'tariff.hint': '填写金额（元）、“不限”或“未开办”。',
     opening: '开通期限',
     'opening.hint': '填写截止时间。留空表示长期开通。',

@@ -119,7 +119,7 @@ export async function deskPersonPage([id, name, chosen], frame) {
   // Father and mother are told apart by the cards with which they were bound.
   for (const link of page.querySelectorAll('a[href^="#/person/"][title]')) link.append(` ${maskOf(String(link.getAttribute('title')))}`);
   if (me.office === 'national' || weServe(subject.person)) {
-    page.querySelector('aside .facts')?.after(h('p', measureLink(subject.person.suspension ? 'lift_suspension' : 'suspend', subject.id)));
+    page.querySelector('aside .facts')?.after(h('p', measureLink(subject.person.suspension || subject.person.account_stop ? 'lift_suspension' : 'suspend', subject.id)));
   }
   return withOwner(page, id);
 }

@@ -12,6 +12,7 @@ import { go } from './orders.js';
 import { otherPage } from './other.js';
 import { groupsOf, inForce, moment, SETTINGS, startOf } from './setting-entries.js';
 import { scopeOf } from './setting-words.js';
+import { tariffNotice } from './tariffs.js';
 
 /** @typedef {import('./api.js').Version} Version */
 
@@ -133,5 +134,6 @@ export async function settingsPage(address, frame) {
       years.map(year => cardsOf('set_calendar', { year }, t('setting.year', { year }))),
     ),
   ]);
-  return h('div.listing.settings', answer(t('setting.title'), t('setting.more')), choice(code), parts);
+  const notice = await tariffNotice(code);
+  return h('div.listing.settings', answer(t('setting.title'), t('setting.more')), notice, choice(code), parts);
 }

@@ -8,7 +8,7 @@ use crate::remote::connect::{Nodes, connect};
 use crate::show::{self, Output};
 use client::trust::Purpose;
 use client::v1::Restore;
-use client::{Client, Reason, Yuan};
+use client::{Caller, Client, Reason, Yuan};
 use gateway::reentry::{Difference, Doubt, Hold, Interruption, Report, TillRow, last_restore, reenter};
 use gateway::{IdentityDocument, KeyStatus, OddNumbers, PersonKey, check, ids};
 use ledger::Stamp;
@@ -72,37 +72,53 @@ pub async fn run(args: ReenterArgs) -> Result<Exit, CliError> {
     connect(&args.nodes, Purpose::Read).await?;
     let client = args.nodes.client()?;
     let key_status = check_key(&client, &key).await?;
+    // Below rule level 9, no province can report.
+    let can_report = key_status != KeyStatus::NotRequired;
     let restore = last_restore(&client).await.map_err(explain)?;
-    if let Some((restore, exported_at)) = restore.as_ref().zip(exported_at) {
-        check_age(restore, exported_at)?;
+    let is_catching_up = restore.as_ref().is_some_and(|restore| restore.catching_up.contains(&province));
+    let has_reported = can_report && restore.is_some() && !is_catching_up;
+    let institution = rows.first().map(|row| row.institution.clone());
+    if let Some((institution, exported_at)) = institution.as_ref().zip(exported_at)
+        && restore.is_some()
+        && let Some(restore) = client.restore_for(institution).await?.value
+    {
+        check_age(&restore, exported_at)?;
     }
     if !args.dry_run {
         let comparison = reenter(&client, rows.clone(), args.lost_after, true).await.map_err(explain)?;
         check_kept_bills(&comparison, args.no_family_aid)?;
+        if has_reported && comparison.differences.iter().any(|bill| bill.is_unguarded && bill.doubt.is_none())
+        {
+            return Err(reported_too_early(&province));
+        }
     }
+    let count = rows.len();
     let report = reenter(&client, rows, args.lost_after, args.dry_run).await.map_err(explain)?;
-    // Below rule level 9, no province can report.
-    let has_reported = key_status != KeyStatus::NotRequired
-        && restore.is_some_and(|restore| !restore.catching_up.contains(&province));
+    if let Some(institution) = institution.filter(|_| can_report && is_catching_up && !args.dry_run) {
+        // This lets the province report. The note of a hospital whose registration was lost is refused, and its bills are listed.
+        _ = client.acting_as(Caller::institution(institution)).report_caught_up(&province).send().await?;
+    }
     match args.output {
         Output::Json => print_json(&report),
-        _ => print(&report, Some(&*province).filter(|_| !has_reported), args.dry_run),
-    }
-    if has_reported && report.entered > 0 {
-        return Err(reported_too_early(&province));
+        _ => print(&report, count, Some(&*province).filter(|_| !has_reported), args.dry_run),
     }
     Ok(if report.differences.is_empty() { Exit::Done } else { Exit::Differs })
 }
 
-/// Until a restore, tills may cancel the bills that it loses. From then on, the gateways hold these cancellations.
+/// Tills may cancel lost bills until a restore, and between a province's report and its withdrawal. At other times, the
+/// gateways hold these cancellations.
 fn check_age(restore: &Restore, exported_at: Stamp) -> Result<(), CliError> {
-    let restored_at = Stamp(restore.restored_at.map_or(0, |time| time.seconds.unsigned_abs() * 1_000));
+    let times = [restore.restored_at, restore.withdrawn_at].into_iter().flatten();
     // The machine that has restored the ledger may have had a clock that was ahead.
-    if exported_at >= restored_at || restored_at > node::host::clock::now() {
-        return Ok(());
-    }
-    let message =
-        tr!("the file is older than the restore of {time}; nothing was entered", format_stamp(restored_at));
+    let held_from = times
+        .map(|time| Stamp(time.seconds.unsigned_abs() * 1_000))
+        .filter(|time| *time <= node::host::clock::now())
+        .max();
+    let Some(held_from) = held_from.filter(|held_from| exported_at < *held_from) else { return Ok(()) };
+    let message = tr!(
+        "the file is older than the restore, or the withdrawn report, of {time}; nothing was entered",
+        format_stamp(held_from)
+    );
     Err(CliError::new(Exit::Differs, message)
         .because(tr!("it may lack cancellations, and would charge the donors for cancelled bills"))
         .next(tr!("ask the hospital for a new file")))
@@ -111,12 +127,13 @@ fn check_age(restore: &Restore, exported_at: Stamp) -> Result<(), CliError> {
 fn reported_too_early(province: &str) -> CliError {
     CliError::new(
         Exit::Differs,
-        tr!("province {province} has reported too early that it has caught up", province),
+        tr!("province {province} has reported too early that it has caught up; nothing was entered", province),
     )
-    .because(tr!(
-        "this file is entered, but tills pay out in cash the aid of lost bills that are in other files"
+    .because(tr!("since then, tills may have cancelled lost bills in cash"))
+    .next(tr!(
+        "with the province's certificate: gongji send report-caught-up --province {province} --withdrawn; then ask the hospitals for new files",
+        province
     ))
-    .next(format!("gongji send report-caught-up --province {province} --withdrawn"))
 }
 
 /// The bills that the ledger has kept may show a fault of the whole file, which its lost bills would hide.
@@ -310,6 +327,18 @@ fn describe(doubt: Doubt) -> (&'static str, String) {
             "rows_differ",
             tr!("its rows contradict each other or the ledger's payment, as after a refund in part"),
         ),
+        Doubt::PaidOut => (
+            "paid_out",
+            tr!(
+                "the till has cancelled it and paid its aid out in cash, so the hospital books both rows as cash, and gives them vali_flag 0"
+            ),
+        ),
+        Doubt::PaidSince => (
+            "paid_since",
+            tr!(
+                "its row is void, but the restored ledger has paid it; if the till has it no longer, cancel it through the gateway"
+            ),
+        ),
         Doubt::OtherNumber => (
             "other_number",
             tr!("the ledger has its message under another setl_id; export that column as text"),
@@ -350,8 +379,9 @@ fn describe(doubt: Doubt) -> (&'static str, String) {
 
 fn print_json(report: &Report) {
     let row = |difference: &Difference| {
-        let Difference { institution, setl_id, till, ledger, reason, is_refunded, doubt, paid_as, hold } =
-            difference;
+        let Difference {
+            institution, setl_id, till, ledger, reason, is_refunded, doubt, paid_as, hold, ..
+        } = difference;
         let [till, ledger] = [till, ledger].map(|fen| yuan::text(i128::from(*fen)));
         let paid_as =
             paid_as.as_ref().map(|(code, setl_id)| json!({"institution": code, "setl_id": setl_id}));
@@ -406,7 +436,7 @@ fn duty(difference: &Difference, is_dry_run: bool) -> String {
     }
 }
 
-fn print(report: &Report, catching_up: Option<&str>, is_dry_run: bool) {
+fn print(report: &Report, rows_with_aid: usize, catching_up: Option<&str>, is_dry_run: bool) {
     for difference in &report.differences {
         let Difference { institution, setl_id, ledger, reason, paid_as, hold, .. } = difference;
         let reason = reason.map(|reason| format!(" ({})", reason.as_str_name())).unwrap_or_default();
@@ -432,7 +462,8 @@ fn print(report: &Report, catching_up: Option<&str>, is_dry_run: bool) {
         hold.iter().for_each(|text| show::line(format!("  {text}")));
     }
     show::line(tr!(
-        "rows entered again: {}; bills that differ: {}",
+        "rows with aid: {}; rows entered again: {}; bills that differ: {}",
+        rows_with_aid,
         report.entered,
         report.differences.len()
     ));

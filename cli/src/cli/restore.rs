@@ -69,6 +69,7 @@ pub struct FirstNode {
 pub fn run(args: &RestoreArgs) -> Result<Exit, CliError> {
     require_owner(&args.first.data_dir)?;
     let source = args.choice.source()?;
+    args.choice.check_not_replaced(&source)?;
     let founder = Founder { used_index: args.choice.highest_index()?, ..args.first.founder() };
     let bar = show::progress_bar("{spinner} {elapsed}  {msg}");
     bar.set_message(tr!("restoring {}", source.path.display()));

@@ -59,7 +59,7 @@ const AFTER_HELP: &str = "\
 If anything goes wrong, send the same file again: nothing is done twice. Lines without a request_id need FILE.ids for \
 this, which is written beside the file.
 
-A line with an amount needs a request_id, a bill, or the reference of a credit, a debit or a funding. So a copy of the \
+A line with an amount needs a request_id, a revision, or the reference of a credit, a debit or a funding. So a copy of the \
 file books nothing twice.";
 
 pub async fn run(args: SubmitArgs) -> Result<Exit, CliError> {

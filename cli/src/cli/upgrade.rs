@@ -85,6 +85,9 @@ async fn finalize(nodes: &Nodes, without: &[u64], key: Option<&Path>) -> Result<
             demand_done(outcome?)?;
         }
         show::line(tr!("rules of level {level} are in force", newest));
+        if (status.rule_level + 1..=newest.into()).contains(&level::TARIFFS_BIND.into()) {
+            list_missing_tariffs(&nation).await?;
+        }
     } else if key.is_none() {
         show::line(tr!("nothing to do: {}", in_force(&status)));
     }
@@ -98,11 +101,7 @@ async fn finalize(nodes: &Nodes, without: &[u64], key: Option<&Path>) -> Result<
 /// credit is refused in between.
 async fn choices_of_the_ledger(nation: &Client, in_force: u32) -> Result<Vec<Prepared>, CliError> {
     let mut choices = Vec::new();
-    for province in provinces::PROVINCES.iter().map(|province| province.code.to_string()) {
-        let versions = match nation.province(&province).await {
-            Err(client::Error::Absent { .. }) => continue,
-            found => found?.value.keeping_versions,
-        };
+    for v1::Province { province, keeping_versions: versions, .. } in registered_provinces(nation).await? {
         let now = node::host::clock::time_of_day();
         let has_begun = |version: &v1::AccountKeepingVersion| {
             version
@@ -119,6 +118,35 @@ async fn choices_of_the_ledger(nation: &Client, in_force: u32) -> Result<Vec<Pre
         demand_done(nation.activate_rules(level::OUTSIDE_ACCOUNTS).send().await?)?;
     }
     Ok(choices)
+}
+
+/// Names the areas whose premiums the app cannot pay.
+async fn list_missing_tariffs(nation: &Client) -> Result<(), CliError> {
+    let mut years: BTreeMap<u32, Vec<String>> = BTreeMap::new();
+    for province in registered_provinces(nation).await? {
+        for v1::MissingTariff { area, year } in province.missing_tariffs {
+            years.entry(year).or_default().push(area);
+        }
+    }
+    for (year, areas) in years {
+        show::line(tr!(
+            "the app pays no resident premium of {year} in these areas, until their provinces send set_tariff: {areas}",
+            year,
+            areas.join(" ")
+        ));
+    }
+    Ok(())
+}
+
+async fn registered_provinces(nation: &Client) -> Result<Vec<v1::Province>, CliError> {
+    let mut registered = Vec::new();
+    for province in provinces::PROVINCES {
+        match nation.province(province.code.to_string()).await {
+            Err(client::Error::Absent { .. }) => {}
+            found => registered.push(found?.value),
+        }
+    }
+    Ok(registered)
 }
 
 async fn fetch_status(nodes: &Nodes) -> Result<v1::StatusResponse, CliError> {

@@ -164,6 +164,11 @@ async fn an_old_cluster_that_comes_back_is_not_archived_beside_its_successor() {
     old.gongji(run).await.done("");
     new.gongji(run).await.done("");
     old.gongji(run).await.failed(9, "a restore has replaced");
+    let cluster = old.gongji(["status", "-o", "json"]).await.json(0)["cluster"].take();
+    let data = dir.path().join("again");
+    let restore = ["restore", "--from", text(&folder), "--cluster", cluster.as_str().expect("an id")];
+    let node = ["--data-dir", text(&data), "--node", "32000009=127.0.0.1:1,127.0.0.1:2"];
+    crate::program::gongji([&restore[..], &node].concat()).await.failed(8, "which has worked since");
     new.gongji(run).await.done("");
     old.node.shutdown().await;
     new.node.shutdown().await;

@@ -1,6 +1,7 @@
 //! `gongji load`, as a province's engineer uses it.
 
 mod again;
+mod former;
 mod insured_twice;
 mod key;
 mod update;

@@ -120,7 +120,7 @@ const CASES: &[Case] = {
             ..entered("two lost rows with one message", Nothing, &["A 50", "B 60 message=A"], 50, 1)
         },
         listed("a lost quota of a cancelled bill", Nothing, &["A 301", "X -301 of=A"], "REASON_NOT_COVERED"),
-        listed("a cancellation that was paid out in cash", Nothing, &["A 50", "X 0 of=A"], "rows_differ"),
+        listed("a cancellation that was paid out in cash", Nothing, &["A 50", "X 0 of=A"], "paid_out"),
         entered("the same, but reversed", Nothing, &["A 50", "X 0 of=A valid=0"], 50, 1),
         listed("a kept bill under another hospital", Paid, &["A 200 at=H41010000002"], "other_institution"),
         listed(
@@ -434,13 +434,20 @@ async fn a_file_from_before_the_restore_is_refused_and_an_early_report_is_withdr
     assert_eq!(new.national().relation(&relation).await.expect("the relation").value.used, "200.00");
 
     let report = ["send", "report-caught-up", "--province", "41", "--caller", "province:41"];
-    new.gongji(report).await.done("done at");
+    new.gongji(report).await.failed(3, "--no-files");
+    new.gongji([&report[..], &["--no-files"]].concat()).await.done("done at");
     write_rows(&file, 0, &["B 50", "C 301"], &today(&new));
     reenter(&new, &file, &[]).await.failed(8, "report-caught-up --province 41 --withdrawn");
+    assert_eq!(new.national().relation(&relation).await.expect("the relation").value.used, "200.00");
     new.gongji([&report[..], &["--withdrawn"]].concat()).await.done("done at");
+    write_rows(&file, 0, &["B 50", "C 301"], &today(&new));
+    assert_eq!(reenter(&new, &file, &["-o", "json"]).await.json(8)["entered"], "1");
+    write_rows(&file, 0, &["B 50 valid=0"], &today(&new));
+    assert_eq!(reenter(&new, &file, &["-o", "json"]).await.json(8)["differences"][0]["doubt"], "paid_since");
     let restore = new.gongji(["query", "restore", "--institution", HOSPITAL, "-o", "json"]).await.json(0);
     assert_eq!(restore["restore"]["catching_up"], serde_json::json!(["32", "41"]), "{restore}");
     assert_eq!(restore["restore"]["lost_bills"], serde_json::json!(["C0"]), "{restore}");
+    new.gongji(report).await.done("done at");
     new.node.shutdown().await;
 }
 

@@ -107,8 +107,6 @@ public class Platform {
         try {
             Answer answer = send(bill, revision(bill, bill.aid).setExact(true));
             boolean agrees = !bill.unsent;
-            // A recovery stands, and finance deducts it.
-            if (answer.getResult().getReason() == Reason.REASON_BILL_RECOVERED) bill.unsent = false;
             if (bill.unsent) System.err.println(bill.number + " stays unsent: " + answer);
             else commit(bill, NOTHING);
             return agrees;

@@ -14,8 +14,12 @@ use std::time::SystemTime;
 /// The reason why people must look at a bill.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Doubt {
-    /// Its rows have different amounts, as after a refund in part or in cash, or two copies of one row differ.
+    /// Its rows have different amounts, as after a refund in part, or two copies of one row differ.
     RowsDiffer,
+    /// The till has cancelled it by a row without aid, and so has paid the aid out in cash.
+    PaidOut,
+    /// Its row is void, but the restored ledger has paid it, and no gateway has seen a reversal.
+    PaidSince,
     /// The ledger has a payment of the same message under another number.
     OtherNumber,
     /// Its message has the code of another institution, or the ledger has paid the bill to another one.
@@ -49,11 +53,17 @@ pub(super) struct Evidence<'a> {
     unclear_persons: HashSet<&'a str>,
     /// The time after which payments were lost. None if the ledger was never restored.
     lost_after: Option<SystemTime>,
+    /// The time of the last payment that the last restore has kept.
+    kept_until: Option<SystemTime>,
 }
 
 impl<'a> Evidence<'a> {
     /// Each `psn_no` must have one person, each person one `psn_no`, and each bill one person.
-    pub(super) fn new(rows: &'a [TillRow], lost_after: Option<SystemTime>) -> Evidence<'a> {
+    pub(super) fn new(
+        rows: &'a [TillRow],
+        kept_until: Option<SystemTime>,
+        earlier_loss: Option<SystemTime>,
+    ) -> Evidence<'a> {
         let named = || rows.iter().filter(|row| !row.person.is_empty());
         let keys: [fn(&TillRow) -> [&str; 2]; 3] =
             [|row| [&row.psn_no, ""], |row| [&row.person, ""], |row| [&row.institution, &row.setl_id]];
@@ -67,7 +77,8 @@ impl<'a> Evidence<'a> {
                 }
             }
         }
-        Evidence { unclear_persons, lost_after }
+        let lost_after = kept_until.map(|last| earlier_loss.map_or(last, |earlier| earlier.min(last)));
+        Evidence { unclear_persons, lost_after, kept_until }
     }
 }
 
@@ -177,8 +188,11 @@ pub(super) async fn about(
                 && (other.is_void != row.is_void || other.institution != row.institution)
         })
     };
-    if rows.iter().any(|row| row.aid != first.aid || row.is_paid_out || contradicts(row)) {
+    if rows.iter().any(|row| row.aid != first.aid || contradicts(row)) {
         return Ok(Some(Doubt::RowsDiffer));
+    }
+    if rows.iter().any(|row| row.is_paid_out) {
+        return Ok(Some(Doubt::PaidOut));
     }
     let aid = first.aid.fen().cast_signed();
     let ledger = first.ledger(client);
@@ -197,6 +211,12 @@ pub(super) async fn about(
             if !is_same_patient(&ledger, row, &payment).await? {
                 return Ok(Some(Doubt::OtherPatient));
             }
+        }
+        let paid_at = payment.at.and_then(|time| SystemTime::try_from(time).ok());
+        let is_new =
+            paid_at.zip(evidence.kept_until).is_some_and(|(paid_at, kept_until)| paid_at > kept_until);
+        if is_new && !payment.reversed && rows.iter().any(|row| row.cancels.is_none() && row.is_void) {
+            return Ok(Some(Doubt::PaidSince));
         }
         let fits = aid == first_aid(&payment);
         return Ok((!fits).then_some(Doubt::RowsDiffer));

@@ -42,9 +42,10 @@ pub(crate) enum Presence {
 }
 
 impl Presence {
-    fn of(found: &v1::Enrolled) -> Presence {
+    fn of(found: &v1::Enrolled, gaps_end: bool) -> Presence {
+        let bridges_gap = if gaps_end { found.kept_until.is_some() } else { found.is_donor };
         let present = wire::insurance_from_proto(found.insurance, found.status)
-            .map(|(insurance, status)| Present { insurance, status, is_donor: found.is_donor });
+            .map(|(insurance, status)| Present { insurance, status, is_donor: found.is_donor, bridges_gap });
         if found.in_force { Presence::InForce(present) } else { Presence::NotInForce(present) }
     }
 
@@ -197,6 +198,7 @@ impl Agency {
 
     /// The presence of each of these persons, in their order.
     pub(crate) async fn presence(&self, persons: &[Uuid]) -> Result<Vec<Presence>, CliError> {
+        let gaps_end = self.has_level(ledger::level::GAPS_KEEP_RELATIONS);
         let mut presence = Vec::with_capacity(persons.len());
         for persons in persons.chunks(MAX_PERSONS_PER_SEARCH) {
             let ids: Vec<String> = persons.iter().map(Uuid::to_string).collect();
@@ -207,7 +209,7 @@ impl Agency {
                 found => (found?.value, Presence::NotEnrolled),
             };
             let found: HashMap<&String, Presence> =
-                enrolled.iter().map(|found| (&found.person, Presence::of(found))).collect();
+                enrolled.iter().map(|found| (&found.person, Presence::of(found, gaps_end))).collect();
             presence.extend(ids.iter().map(|id| found.get(id).copied().unwrap_or(otherwise)));
         }
         Ok(presence)

@@ -214,7 +214,7 @@ impl PersonRow {
                     && (!self.is_normal()
                         || person.as_ref().is_some_and(|person| agency.scope.insures(person))) =>
             {
-                rejected(tr!("the person is a donor between two jobs: load the row with --update"))
+                rejected(tr!("the person is between two jobs: load the row with --update"))
             }
             None if presence == Presence::Untold => Step::Enrol,
             _ if is_in_force && !matches!(presence, Presence::InForce(_)) => Step::Enrol,

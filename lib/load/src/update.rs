@@ -10,10 +10,13 @@ mod age;
 mod change;
 mod compare;
 pub mod conflicts;
+mod former;
+mod look_up;
 mod order;
 mod plan;
 mod row;
 mod send;
+mod waiting;
 
 pub use change::{Change, ChangeKind, ChangedPerson};
 pub use row::ExportRow;
@@ -54,6 +57,8 @@ pub struct UpdateTally {
     pub rejected: u64,
     /// The number of rejected rows of which some changes were made.
     pub partly: u64,
+    /// The number of left out or passed over rows that wait for the end of an employee's gap.
+    pub waiting: u64,
     pub changes: BTreeMap<ChangeKind, u64>,
 }
 
@@ -80,6 +85,8 @@ pub struct UpdateReport {
     pub rejects: Option<PathBuf>,
     /// The file with those of them that a higher office decides.
     pub conflicts: Option<PathBuf>,
+    /// The list of the rows that wait.
+    pub waiting: Option<PathBuf>,
 }
 
 #[derive(PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
@@ -98,6 +105,7 @@ pub struct UpdatePlan {
     changed: ExternalSorter<ChangedPerson>,
     rejected: ExternalSorter<RejectedLine>,
     conflicts: ExternalSorter<conflicts::Conflict>,
+    waiting: Vec<waiting::Waiting>,
 }
 
 impl UpdatePlan {
@@ -154,7 +162,7 @@ impl Update<'_> {
         show: impl FnMut(ChangedPerson) -> Result<(), CliError>,
     ) -> Result<UpdateReport, CliError> {
         plan.changed.for_each(show)?;
-        self.report(plan.tally, plan.rejected, plan.conflicts)
+        self.report(plan.tally, plan.rejected, plan.conflicts, plan.waiting)
     }
 
     /// Sends the changes, and writes the rejected rows.
@@ -162,11 +170,11 @@ impl Update<'_> {
     /// # Errors
     /// Some changes may be made. Another update from the same file makes the others.
     pub async fn send(&self, plan: UpdatePlan) -> Result<UpdateReport, CliError> {
-        let UpdatePlan { mut tally, changed, mut rejected, conflicts, .. } = plan;
+        let UpdatePlan { mut tally, changed, mut rejected, conflicts, waiting, .. } = plan;
         send::send_all(self, changed, &mut tally, &mut rejected).await.map_err(|error| {
             error.because(tr!("some changes may be made: the same command makes the others, and none twice"))
         })?;
-        let report = self.report(tally, rejected, conflicts)?;
+        let report = self.report(tally, rejected, conflicts, waiting)?;
         self.report_export(&report.tally).await?;
         Ok(report)
     }
@@ -176,9 +184,11 @@ impl Update<'_> {
         tally: UpdateTally,
         rejected: ExternalSorter<RejectedLine>,
         conflicts: ExternalSorter<conflicts::Conflict>,
+        waiting: Vec<waiting::Waiting>,
     ) -> Result<UpdateReport, CliError> {
+        let waiting = waiting::write(self.book, waiting)?;
         if tally.rejected == 0 {
-            return Ok(UpdateReport { tally, rejects: None, conflicts: None });
+            return Ok(UpdateReport { tally, rejects: None, conflicts: None, waiting });
         }
         let mut rejected = rejected.into_sorted()?;
         let rejects = write_rejects(self.book, self.checked, self.rejects, self.observer, |rows| {
@@ -187,6 +197,7 @@ impl Update<'_> {
         Ok(UpdateReport {
             tally,
             rejects,
+            waiting,
             conflicts: conflicts::write(self.book, self.checked.exported_at, conflicts)?,
         })
     }

@@ -68,6 +68,8 @@ pub const BOOK: &[Aliases] = &[
     aliases("retired", &["是否退休", "退休", "退休标志"]),
     aliases("psn_type", &["人员类别", "人员类型"]),
     aliases("died_on", &["死亡日期", "死亡时间", "death_date"]),
+    aliases("former_cert_type", &["原证件类型", "曾用证件类型"]),
+    aliases("former_certno", &["原证件号码", "曾用证件号码"]),
     aliases("balance", &["余额", "账户余额", "个人账户余额", "个账余额", "期初余额", "balc"]),
     aliases("amount", &["金额"]),
     aliases("frozen", &["冻结金额", "冻结余额"]),

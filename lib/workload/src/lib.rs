@@ -64,6 +64,7 @@ pub fn begin(genesis: v1::Genesis, areas: &[&str], opening: SystemTime) -> Vec<R
         requests.push((Caller::National, Call::RegisterProvince(call)));
         requests.extend(register(area));
         requests.push(open(area, opening));
+        requests.push(set_tariff(area, opening));
     }
     requests
 }
@@ -94,6 +95,26 @@ pub fn keep_in_ledger(province: &str) -> Request {
 pub fn open(area: &str, from: SystemTime) -> Request {
     let opening = v1::SetAreaOpen { area: area.into(), from: Some(from.into()), until: None };
     (Caller::National, Call::SetAreaOpen(opening))
+}
+
+/// The resident premium of all areas, in fen.
+const PREMIUM: u64 = 40_000;
+
+/// The year after that of a moment.
+fn next_year(moment: SystemTime) -> u32 {
+    month_of(moment)[..4].parse::<u32>().expect("a month begins with its year in four digits") + 1
+}
+
+/// Sets an area's resident premium for the next year.
+fn set_tariff(area: &str, from: SystemTime) -> Request {
+    let tariff = v1::SetTariff {
+        area: area.into(),
+        premium: v1::Premium::Resident.into(),
+        year: next_year(from),
+        effective: Some(from.into()),
+        tariff: Some(v1::set_tariff::Tariff::Exactly(yuan(PREMIUM).to_string())),
+    };
+    (Caller::National, Call::SetTariff(tariff))
 }
 
 // ---- Money ----

@@ -185,13 +185,10 @@ impl Traffic {
             Kind::Credit => credit(donor, family.donor_area, fen, now),
             Kind::PayPremium => {
                 let premium = Premium::Resident.into();
-                let amount = yuan(40_000).to_string();
+                let amount = yuan(crate::PREMIUM).to_string();
                 let beneficiary = beneficiary.clone();
                 // The insured may refund only the premium of a year that has not begun.
-                let year = crate::month_of(now)[..4]
-                    .parse::<u32>()
-                    .expect("a month begins with its year in four digits")
-                    + 1;
+                let year = crate::next_year(now);
                 let call = v1::PayPremium { beneficiary, premium, year, amount, ..Default::default() };
                 (Caller::person(&call.beneficiary), Call::PayPremium(call))
             }

@@ -300,3 +300,25 @@ pub const EXPORT_DIGESTS: u16 = 9;
 
 /// The ledger notes the time at which a person's areas change, so that a load can tell an outdated row.
 pub const MOVE_TIMES: u16 = 9;
+
+/// An undoing takes no more than its relation was given, and after a week has the conditions of a new payment. Only a revision
+/// raises a bill that has revisions (rules `reversal-within-quota`, `reversal-after-a-week` and `bill-revision`).
+pub const QUOTA_BOUNDS_UNDOING: u16 = 9;
+
+/// A recovery bars new aid only, and takes no cash. Revisions state the aid before recoveries (rule `correction-recovery`).
+pub const RECOVERIES_ARE_DEDUCTED: u16 = 9;
+
+/// The end of a relation tells the money that returns now from the money that stays frozen (rule `quota-return`).
+pub const RELEASE_NAMES_RETAINED: u16 = 9;
+
+/// The app pays only an exact tariff, and an insurer's bills stay within it (rules `premium-app` and `premium-bill`).
+pub const TARIFFS_BIND: u16 = 9;
+
+/// A gap between jobs keeps the relations of beneficiaries too, and lasts three months (rule `person-between-jobs`).
+pub const GAPS_KEEP_RELATIONS: u16 = 9;
+
+/// A new job in the same province is a move (rule `move-new-job`).
+pub const NEW_JOB_IS_A_MOVE: u16 = 9;
+
+/// The keeper of an account stops the account, and not its owner (rule `suspension-account`).
+pub const KEEPER_STOPS_ACCOUNT: u16 = 9;

@@ -41,3 +41,4 @@ pub mod reconcile;
 pub mod relations;
 pub mod sources;
 pub mod statistics;
+pub mod tariffs;

@@ -68,12 +68,14 @@ mod offer;
 pub(crate) mod pay;
 mod permissions;
 mod post;
+mod premium_bill;
 mod quota;
 mod refunding;
 pub(crate) mod release;
 mod retention;
 mod tally;
 mod transfer;
+mod undo_limits;
 mod undo_refund;
 
 // One file for each verb.
@@ -393,7 +395,7 @@ fn is_payee_blocked(state: &State, institution: Institution) -> bool {
 /// `suspension-institution`).
 fn ensure_money_may_leave(state: &State, person: PersonNo) -> RuleResult<()> {
     let is_blocked =
-        state.rule_level() >= level::SUSPENSION_BLOCKS_MONEY && state.persons[person].suspended.is_some();
+        state.rule_level() >= level::SUSPENSION_BLOCKS_MONEY && state.persons[person].is_suspended();
     ensure(!is_blocked, Refusal::PersonSuspended)
 }
 
@@ -401,6 +403,6 @@ fn ensure_money_may_leave(state: &State, person: PersonNo) -> RuleResult<()> {
 /// `suspension-person`).
 fn why_suspended(state: &State, person: PersonNo) -> Option<Refusal> {
     let is_blocked =
-        state.rule_level() >= level::SUSPENSION_BLOCKS_AGENCIES && state.persons[person].suspended.is_some();
+        state.rule_level() >= level::SUSPENSION_BLOCKS_AGENCIES && state.persons[person].is_suspended();
     is_blocked.then_some(Refusal::PersonSuspended)
 }

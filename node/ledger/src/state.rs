@@ -29,6 +29,7 @@
 //! The records are stored and hashed as they are declared. Some have tuples, which must stay tuples, because
 //! the codec may write a struct with other bytes.
 
+mod account_stop;
 mod aliases;
 mod application;
 mod balances;
@@ -46,6 +47,7 @@ mod mergers;
 mod payment;
 mod persistence;
 mod person;
+mod premiums;
 mod relation;
 mod requests;
 mod restrictions;
@@ -59,6 +61,7 @@ mod suspension;
 use crate::level;
 use scheme::in_force;
 
+pub use account_stop::Suspensions;
 pub use aliases::AliasRecord;
 pub use application::{ApplicationRecord, ApplicationState};
 pub use booking::{Areas, Booked, BookingName, BookingRecord, MoveRecord};
@@ -84,10 +87,11 @@ pub use requests::{Identity, RequestRecord, Requests};
 pub use restrictions::RestrictionsRecord;
 pub use retention::Retention;
 pub(crate) use retention::is_cut_short;
-pub use revision::{Issuer, RevisionRecord};
+pub(crate) use revision::BillAid;
+pub use revision::{Issuer, Recoveries, RevisionRecord};
 pub(crate) use scheme::add_version;
 pub use scheme::{
-    Activation, AreaRecord, CalendarRecord, DirectSweep, InstitutionRecord, LedgerRecord, Lineage,
+    Activation, AreaRecord, CalendarRecord, CatchUp, DirectSweep, InstitutionRecord, LedgerRecord, Lineage,
     PastRecord, ProvinceRecord, TariffRecord,
 };
 pub use submission::{SenderKeyRecord, SenderLink, SubmissionRecord};
@@ -261,6 +265,8 @@ pub struct State {
     pub person_keys: Map<(), Vec<KeyFingerprint>>,
     /// The bills that institutions have reported as lost, with the time of the report.
     pub lost_bills: EvictableMap<(Institution, Reference), Stamp>,
+    /// The payments of a premium that stand beside the one in `premiums` (rule `premium-bill`).
+    pub further_premiums: EvictableMap<(PersonNo, Premium, u16), Vec<PaymentNo>>,
 
     // Indexes, which can be rebuilt from the records. Each has a line in `schema::INDEX_SPECS`.
     /// Pairs of payer and payee that owe each other something in a month.

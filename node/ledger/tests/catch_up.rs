@@ -24,16 +24,16 @@ fn is_jiangsu_catching_up(stage: &Stage, restore: LastRestore) -> bool {
 #[test]
 fn a_province_catches_up_with_each_restore_until_it_reports() {
     let mut stage = Stage::new();
-    run(&mut stage, &["world", "activate-rules level=9", "report-caught-up province=32"]);
+    run(&mut stage, &["world", "activate-rules level=9", "report-caught-up province=32 no-files=yes"]);
     for _ in 0..2 {
         let restore = restore(&mut stage);
-        run(&mut stage, &["wait 90d", "report-caught-up province=41"]);
+        run(&mut stage, &["wait 90d", "report-caught-up province=41 no-files=yes"]);
         assert!(is_jiangsu_catching_up(&stage, restore));
-        run(&mut stage, &["report-caught-up province=32"]);
+        run(&mut stage, &["report-caught-up province=32 no-files=yes"]);
         assert!(!is_jiangsu_catching_up(&stage, restore));
         run(&mut stage, &["report-caught-up province=32 withdrawn=yes"]);
         assert!(is_jiangsu_catching_up(&stage, restore));
-        run(&mut stage, &["report-caught-up province=32"]);
+        run(&mut stage, &["report-caught-up province=32 no-files=yes"]);
     }
 }
 
@@ -72,7 +72,11 @@ fn a_reported_bill_stays_lost_until_the_ledger_has_a_record_of_it() {
 
     run(
         &mut stage,
-        &["report-lost-bill bill=paid", "report-lost-bill bill=void", "report-caught-up province=41"],
+        &[
+            "report-lost-bill bill=paid",
+            "report-lost-bill bill=void",
+            "report-caught-up province=41 no-files=yes",
+        ],
     );
     assert_eq!(lost(&stage), [true, true, false]);
     let listed = |stage: &Stage| lost_bills(&stage.state, institution("hospital").expect("a code")).count();

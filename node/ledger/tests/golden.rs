@@ -185,6 +185,12 @@ fn book_fields(state: &State) -> Vec<(String, Vec<u8>)> {
         }],
     };
     let holders = Some(vec![(RELATION.0, Some(number)), (names::CASE.0, None)]);
+    let catch_up =
+        Some(ledger::state::CatchUp { reported: Some(RELATION.0), has_files: true, withdrawn_at: Some(AT) });
+    let account_stop = state.persons.iter().find_map(|(_, person)| person.suspended.clone());
+    let (_, relation) = state.relations.iter().next().expect("a relation");
+    let reclaimable = Some(Box::new(fen(3).into()));
+    let replaced = Some(ledger::state::Recoveries { sum: fen(1), ceiling: fen(2) });
     let direct_sweep = Some(DirectSweep::Examined(1_000));
     vec![
         ("person.uncovered".into(), with(Life { uncovered: Some(RELATION.0), ..Life::default() })),
@@ -196,9 +202,16 @@ fn book_fields(state: &State) -> Vec<(String, Vec<u8>)> {
             "province.direct_sweep".into(),
             encode(&ProvinceRecord { direct_sweep, ..ProvinceRecord::default() }),
         ),
+        ("province.catch_up".into(), encode(&ProvinceRecord { catch_up, ..ProvinceRecord::default() })),
+        ("person.gap_since".into(), with(Life { gap_since: Some(AT), ..Life::default() })),
+        ("person.account_stop".into(), with(Life { account_stop, ..Life::default() })),
         (
-            "province.caught_up".into(),
-            encode(&ProvinceRecord { caught_up: Some(RELATION.0), ..ProvinceRecord::default() }),
+            "relation.reclaimable".into(),
+            encode(&ledger::state::RelationRecord { reclaimable, ..relation.clone() }),
+        ),
+        (
+            "revision.replaced".into(),
+            encode(&ledger::state::RevisionRecord { replaced, ..Default::default() }),
         ),
     ]
 }

@@ -12,7 +12,7 @@
 
 use crate::checker::{
     Checker, Coverage, Replica, Thoroughness, play, play_flood, play_world, play_world_of_books,
-    play_world_of_refunds,
+    play_world_of_money, play_world_of_refunds,
 };
 use crate::random::{Start, Step, Verb, history};
 use ledger::codec::{decode, encode};
@@ -174,11 +174,44 @@ fn retained_money_is_there_for_its_undoing() {
 
     // Other seeds may miss a rare case in so few transactions.
     if seed == SEED {
-        let mut wanted = vec![(Verb::Tick, "RetentionEnded"), (Verb::TrackCancellation, "QuotaReduced")];
+        let mut wanted = vec![(Verb::Tick, "RetentionEnded")];
         wanted.extend(["Settled", "Refunded", "RefundUndone"].map(|event| (Verb::ReviseBill, event)));
         wanted.retain(|(verb, case)| !coverage.has_case(*verb, case));
         assert_eq!(wanted, [], "never happened in the whole run");
     }
+}
+
+/// `LAWS_TRANSACTIONS` sets its size.
+#[test]
+fn the_laws_of_money_hold_at_level_9() {
+    let mut coverage = Coverage::new();
+    let (mut checked, mut deductions) = (0, 0);
+    for world in seed(SEED).. {
+        coverage.begin_history();
+        let replay = format!(
+            "LAWS_SEED={world} LAWS_TRANSACTIONS=1 cargo test --workspace --test ledger laws::the_laws_of_money"
+        );
+        let laws = play_world_of_money(world, 9, &mut coverage)
+            .unwrap_or_else(|law| panic!("{law}\nreplay: {replay}"));
+        checked += laws.checked;
+        deductions += laws.deductions;
+        if checked >= env_number("LAWS_TRANSACTIONS", 30_000) {
+            break;
+        }
+    }
+    println!("seed {}: {checked} transactions, {deductions} revisions of recovered bills", seed(SEED));
+    assert!(deductions > 0 || seed(SEED) != SEED);
+}
+
+/// See rule `earlier-unbounded`.
+#[test]
+fn the_first_law_of_money_fails_at_level_8() {
+    let failure = (SEED..SEED + 100).find_map(|world| {
+        let failure = play_world_of_money(world, 8, &mut Coverage::new()).err()?;
+        assert!(failure.contains("law fails"), "{failure}");
+        failure.contains("the first law fails").then_some(failure)
+    });
+    println!("{}", failure.expect("a relation pays more than it was given"));
 }
 
 #[test]

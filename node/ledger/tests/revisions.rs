@@ -90,6 +90,7 @@ fn deliver_in_every_order(caller: Caller, issuer: Issuer, premium: Option<Premiu
                             let told = Event::BillRevised {
                                 revision: highest,
                                 aid: Fen::new(aid).expect("an amount"),
+                                recovered: None,
                             };
                             assert_eq!(events.last(), Some(&told), "{said:?} in the order {order:?}");
                             seen.insert(way_of(&events));

@@ -218,14 +218,17 @@ pub(super) async fn authorize_transactions(
         refresh_register(shared, identity, &callers).await?;
     }
     // A node that lags, or is still empty, must not take the level for a lower one.
-    if identity.is_staff() && transactions.iter().any(|transaction| transaction.call.vouches_for_book()) {
+    let needs_system_from =
+        |transaction: &Transaction| transaction.call.needs_system_from(&transaction.caller);
+    if identity.is_staff() && transactions.iter().any(|transaction| needs_system_from(transaction).is_some())
+    {
         shared.wait_until_fresh(None).await?;
     }
-    let staff_may_fund = !shared.is_level_active(::ledger::level::STAFF_DO_NOT_FUND);
     // The state is only read if the register is needed.
     let may_send = |transaction: &Transaction| {
+        let needs_system = needs_system_from(transaction).is_some_and(|level| shared.is_level_active(level));
         let is_allowed =
-            identity.may_send(transaction, staff_may_fund, || registered_area(shared, &transaction.caller));
+            identity.may_send(transaction, needs_system, || registered_area(shared, &transaction.caller));
         if !is_allowed && let Some(log) = shared.admin_log.get() {
             log.record_forbidden(&identity.with_serial(), &transaction.call.name().to_snake_case());
         }

@@ -209,14 +209,11 @@ fn presents_premium(name: &Name, transaction: &Transaction) -> bool {
 }
 
 /// True if a job includes a transaction of a caller for whom it stands.
-fn is_part_of(job: &Job, transaction: &Transaction, staff_may_fund: bool) -> bool {
+fn is_part_of(job: &Job, transaction: &Transaction, needs_system: bool) -> bool {
     match job {
         // Only a bridge's job depends on the call, so no payment is converted here.
         Job::Gateway(_) => true,
-        Job::Staff { .. } => {
-            !matches!(transaction.caller, Caller::Institution(_))
-                && (staff_may_fund || !transaction.call.vouches_for_book())
-        }
+        Job::Staff { .. } => !matches!(transaction.caller, Caller::Institution(_)) && !needs_system,
         Job::Bridge(_) => {
             matches!(transaction.caller, Caller::Province(_))
                 && job.includes(&wire::call_to_proto(&transaction.call))
@@ -438,14 +435,14 @@ impl Identity {
     pub(crate) fn may_send(
         &self,
         transaction: &Transaction,
-        staff_may_fund: bool,
+        needs_system: bool,
         area: impl Fn() -> Option<[ledger::Area; 2]>,
     ) -> bool {
         self.has_name(|name| {
             presents_premium(name, transaction)
                 || stands_for(name, &transaction.caller, &area)
                     && match name {
-                        Name::Job(job) => is_part_of(job, transaction, staff_may_fund),
+                        Name::Job(job) => is_part_of(job, transaction, needs_system),
                         _ => true,
                     }
         })

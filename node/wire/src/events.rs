@@ -5,7 +5,7 @@ mod kinds;
 use super::BadField;
 use super::convert::{Read, Write, write_conversions};
 use super::text::{format_fen, format_relation};
-use ledger::decision::{LegPaid, LegRefunded, ProvinceSpent, Skipped};
+use ledger::decision::{LegPaid, LegRefunded, ProvinceSpent, Retained, Skipped};
 use ledger::{Event, Refusal};
 use proto::v1::{self as pb, event::Kind};
 
@@ -58,6 +58,12 @@ write_conversions! {
 impl Write<pb::ProvinceSpent> for ProvinceSpent {
     fn write(&self) -> pb::ProvinceSpent {
         pb::ProvinceSpent { province: self.province.write(), spent: format_fen(self.fen()) }
+    }
+}
+
+impl Write<Option<pb::Retained>> for Option<Box<Retained>> {
+    fn write(&self) -> Option<pb::Retained> {
+        self.as_ref().map(|money| pb::Retained { amount: money.amount.write(), until: money.until.write() })
     }
 }
 

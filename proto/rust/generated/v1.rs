@@ -187,7 +187,7 @@ pub enum Reason {
     WalletActive = 406,
     /// The wallet is not active.
     WalletInactive = 407,
-    /// The person is suspended.
+    /// The person is suspended, or the area that keeps the account has stopped it.
     PersonSuspended = 427,
     /// The party is suspended already.
     AlreadySuspended = 428,
@@ -273,6 +273,8 @@ pub enum Reason {
     PremiumYearNotOpen = 637,
     /// The area does not offer this insurance.
     PremiumNotOffered = 617,
+    /// The app pays only an exact tariff, and the area has set none.
+    TariffMissing = 643,
     /// The premium of this year is already paid.
     PremiumPaid = 618,
     /// The amount differs from the tariff.
@@ -281,7 +283,7 @@ pub enum Reason {
     InsuranceProvisional = 640,
     /// The bill is known with another person or premium, or this revision with another amount.
     BillDiffers = 641,
-    /// The agency has recovered the bill or a part of it, so its issuer can neither cancel nor raise it.
+    /// The agency has recovered the bill or a part of it, so it gets no new aid. Below rule level 9, its issuer cannot cancel or lower it either.
     BillRecovered = 642,
     /// The bill is already paid, or money is held for it. A bill that was cancelled or recovered stays taken.
     BillPaid = 630,
@@ -313,6 +315,8 @@ pub enum Reason {
     ReversalImpossible = 626,
     /// The correction is larger than what is left of the entries that it takes back.
     CorrectionTooLarge = 638,
+    /// The province reports that it has caught up, and no file of a till was entered.
+    TillsNotEntered = 644,
     /// The request is malformed. The field is named.
     InvalidArgument = 9001,
     /// The message or the batch is larger than the server accepts.
@@ -506,6 +510,7 @@ impl Reason {
             Self::PremiumNotEligible => "REASON_PREMIUM_NOT_ELIGIBLE",
             Self::PremiumYearNotOpen => "REASON_PREMIUM_YEAR_NOT_OPEN",
             Self::PremiumNotOffered => "REASON_PREMIUM_NOT_OFFERED",
+            Self::TariffMissing => "REASON_TARIFF_MISSING",
             Self::PremiumPaid => "REASON_PREMIUM_PAID",
             Self::PremiumDiffers => "REASON_PREMIUM_DIFFERS",
             Self::InsuranceProvisional => "REASON_INSURANCE_PROVISIONAL",
@@ -526,6 +531,7 @@ impl Reason {
             Self::NotReversible => "REASON_NOT_REVERSIBLE",
             Self::ReversalImpossible => "REASON_REVERSAL_IMPOSSIBLE",
             Self::CorrectionTooLarge => "REASON_CORRECTION_TOO_LARGE",
+            Self::TillsNotEntered => "REASON_TILLS_NOT_ENTERED",
             Self::InvalidArgument => "REASON_INVALID_ARGUMENT",
             Self::MessageTooLarge => "REASON_MESSAGE_TOO_LARGE",
             Self::NoLeader => "REASON_NO_LEADER",
@@ -679,6 +685,7 @@ impl Reason {
             "REASON_PREMIUM_NOT_ELIGIBLE" => Some(Self::PremiumNotEligible),
             "REASON_PREMIUM_YEAR_NOT_OPEN" => Some(Self::PremiumYearNotOpen),
             "REASON_PREMIUM_NOT_OFFERED" => Some(Self::PremiumNotOffered),
+            "REASON_TARIFF_MISSING" => Some(Self::TariffMissing),
             "REASON_PREMIUM_PAID" => Some(Self::PremiumPaid),
             "REASON_PREMIUM_DIFFERS" => Some(Self::PremiumDiffers),
             "REASON_INSURANCE_PROVISIONAL" => Some(Self::InsuranceProvisional),
@@ -699,6 +706,7 @@ impl Reason {
             "REASON_NOT_REVERSIBLE" => Some(Self::NotReversible),
             "REASON_REVERSAL_IMPOSSIBLE" => Some(Self::ReversalImpossible),
             "REASON_CORRECTION_TOO_LARGE" => Some(Self::CorrectionTooLarge),
+            "REASON_TILLS_NOT_ENTERED" => Some(Self::TillsNotEntered),
             "REASON_INVALID_ARGUMENT" => Some(Self::InvalidArgument),
             "REASON_MESSAGE_TOO_LARGE" => Some(Self::MessageTooLarge),
             "REASON_NO_LEADER" => Some(Self::NoLeader),
@@ -2043,7 +2051,7 @@ impl ::prost::Name for VoidSpend {
 }
 /// Pays a yearly premium: first from the own account, then from quotas in their order, then in cash.
 /// The insured sends it. From rule level 6 on, so may the agency that insures the person, and a donor.
-/// A donor pays from the own quota alone, and is refused with NOT_COVERED if that can pay nothing.
+/// A donor pays from the own quota alone. From rule level 9 on, the insured and donors pay only an exact tariff, in full or not at all.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct PayPremium {
     /// The insured person: a UUID.
@@ -3164,7 +3172,7 @@ impl ::prost::Name for RevokeDeath {
 }
 /// Refunds a settlement or a premium, as the area that was paid or its province (追回). The institution
 /// may be suspended or closed, and cannot undo this. The policy's time limit for refunds does not
-/// apply. Needs rule level 5. From rule level 6 on, the bill cannot be paid again.
+/// apply. Needs rule level 5. From rule level 6 on, the bill gets no new aid.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Recover {
     /// The settlement or premium: "INDEX-PLACE".
@@ -3467,7 +3475,7 @@ pub struct ReviseBill {
     /// The patient or the insured person: a UUID.
     #[prost(string, tag = "3")]
     pub beneficiary: ::prost::alloc::string::String,
-    /// The most that relatives should pay, in yuan. Zero undoes the bill, also before it has arrived.
+    /// The most that relatives should pay before recoveries, in yuan. Zero undoes the bill, also before it has arrived.
     #[prost(string, tag = "4")]
     pub amount: ::prost::alloc::string::String,
     /// True if they must pay exactly that amount. A premium is always exact.
@@ -3543,7 +3551,8 @@ impl ::prost::Name for SetPersonKeys {
     }
 }
 /// Says that a province has entered again what a restore has lost. Until then, its gateways hold each
-/// cancellation that may concern a lost payment. It has no event. Needs rule level 9.
+/// cancellation that may concern a lost payment. From an institution, it only says that a file of its till was entered.
+/// It has no event. Needs rule level 9.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ReportCaughtUp {
     /// The province, by its two digits.
@@ -3552,6 +3561,9 @@ pub struct ReportCaughtUp {
     /// True to take back a report that was too early. The province is then catching up again.
     #[prost(bool, tag = "2")]
     pub withdrawn: bool,
+    /// True if the province has no file of a till to enter. Otherwise the report is refused until `gongji reenter` has run.
+    #[prost(bool, tag = "3")]
+    pub no_files: bool,
 }
 impl ::prost::Name for ReportCaughtUp {
     const NAME: &'static str = "ReportCaughtUp";
@@ -5391,6 +5403,9 @@ pub struct RelationReleased {
     /// The cause.
     #[prost(enumeration = "ReleaseCause", tag = "3")]
     pub cause: i32,
+    /// The further money that stays frozen for now. Absent if there is none. Below rule level 9 it is part of `returned`.
+    #[prost(message, optional, tag = "4")]
+    pub retained: ::core::option::Option<Retained>,
 }
 impl ::prost::Name for RelationReleased {
     const NAME: &'static str = "RelationReleased";
@@ -5400,6 +5415,26 @@ impl ::prost::Name for RelationReleased {
     }
     fn type_url() -> ::prost::alloc::string::String {
         "/gongji.v1.RelationReleased".into()
+    }
+}
+/// Money that stays frozen, because a refund may still be undone.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Retained {
+    /// The amount in yuan.
+    #[prost(string, tag = "1")]
+    pub amount: ::prost::alloc::string::String,
+    /// The time from which all of it is free.
+    #[prost(message, optional, tag = "2")]
+    pub until: ::core::option::Option<::prost_types::Timestamp>,
+}
+impl ::prost::Name for Retained {
+    const NAME: &'static str = "Retained";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.Retained".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.Retained".into()
     }
 }
 /// A tick removed something.
@@ -5763,6 +5798,9 @@ pub struct Suspended {
     /// The person or the institution.
     #[prost(message, optional, tag = "1")]
     pub party: ::core::option::Option<Party>,
+    /// Set if only the person's account is stopped: the area that keeps it, by its six digits.
+    #[prost(string, optional, tag = "2")]
+    pub account: ::core::option::Option<::prost::alloc::string::String>,
 }
 impl ::prost::Name for Suspended {
     const NAME: &'static str = "Suspended";
@@ -5780,6 +5818,9 @@ pub struct SuspensionLifted {
     /// The person or the institution.
     #[prost(message, optional, tag = "1")]
     pub party: ::core::option::Option<Party>,
+    /// Set if only the person's account pays again: the area that keeps it, by its six digits.
+    #[prost(string, optional, tag = "2")]
+    pub account: ::core::option::Option<::prost::alloc::string::String>,
 }
 impl ::prost::Name for SuspensionLifted {
     const NAME: &'static str = "SuspensionLifted";
@@ -6855,9 +6896,12 @@ pub struct BillRevised {
     /// The highest revision of the bill. If it is higher than the one that was sent, that one had no effect.
     #[prost(uint32, tag = "1")]
     pub revision: u32,
-    /// What relatives are paying of the bill now, in yuan.
+    /// The aid that stands on the bill, in yuan. Relatives are paying that, less `recovered`.
     #[prost(string, tag = "2")]
     pub aid: ::prost::alloc::string::String,
+    /// The part of the aid that the agency has recovered, in yuan. Absent if there is none.
+    #[prost(string, optional, tag = "3")]
+    pub recovered: ::core::option::Option<::prost::alloc::string::String>,
 }
 impl ::prost::Name for BillRevised {
     const NAME: &'static str = "BillRevised";
@@ -7271,6 +7315,10 @@ pub struct Enrolled {
     /// True for a donor. Other agencies learn it only while she is between two jobs.
     #[prost(bool, tag = "5")]
     pub is_donor: bool,
+    /// The time until which an employee with a relation keeps her insurance through a stop or arrears. Absent if that
+    /// has passed, and below rule level 9. Other agencies learn it only while she is between two jobs.
+    #[prost(message, optional, tag = "6")]
+    pub kept_until: ::core::option::Option<::prost_types::Timestamp>,
 }
 impl ::prost::Name for Enrolled {
     const NAME: &'static str = "Enrolled";
@@ -7348,6 +7396,9 @@ pub struct Person {
     /// rule level 9 on.
     #[prost(message, optional, tag = "20")]
     pub moved_at: ::core::option::Option<::prost_types::Timestamp>,
+    /// The stop of the account by the area that keeps it. The person's donors go on paying. Absent if there is none.
+    #[prost(message, optional, tag = "21")]
+    pub account_stop: ::core::option::Option<Suspension>,
 }
 impl ::prost::Name for Person {
     const NAME: &'static str = "Person";
@@ -9205,6 +9256,9 @@ pub struct Province {
     /// All versions of this, past and future, ordered by date.
     #[prost(message, repeated, tag = "7")]
     pub keeping_versions: ::prost::alloc::vec::Vec<AccountKeepingVersion>,
+    /// The resident premiums of this year and the next that its areas offer without an exact tariff. The app cannot pay them.
+    #[prost(message, repeated, tag = "8")]
+    pub missing_tariffs: ::prost::alloc::vec::Vec<MissingTariff>,
 }
 impl ::prost::Name for Province {
     const NAME: &'static str = "Province";
@@ -9214,6 +9268,26 @@ impl ::prost::Name for Province {
     }
     fn type_url() -> ::prost::alloc::string::String {
         "/gongji.v1.Province".into()
+    }
+}
+/// A resident premium without an exact tariff.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct MissingTariff {
+    /// The area, by its six digits.
+    #[prost(string, tag = "1")]
+    pub area: ::prost::alloc::string::String,
+    /// The year of the premium.
+    #[prost(uint32, tag = "2")]
+    pub year: u32,
+}
+impl ::prost::Name for MissingTariff {
+    const NAME: &'static str = "MissingTariff";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.MissingTariff".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.MissingTariff".into()
     }
 }
 /// A province's in-province kinship scope from a date on.
@@ -11750,6 +11824,9 @@ pub struct Restore {
     /// record. Empty for a caller that may not read its bills.
     #[prost(string, repeated, tag = "4")]
     pub lost_bills: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The time at which the province of the request's institution has withdrawn its report. Older files of tills may lack cancellations.
+    #[prost(message, optional, tag = "5")]
+    pub withdrawn_at: ::core::option::Option<::prost_types::Timestamp>,
 }
 impl ::prost::Name for Restore {
     const NAME: &'static str = "Restore";

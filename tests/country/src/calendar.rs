@@ -59,6 +59,11 @@ pub fn add_days(day: Date, days: i64) -> Date {
     day + time::Duration::days(days)
 }
 
+/// The same day of a later month. It is at most the 28th.
+pub fn add_months(day: Date, months: u8) -> Date {
+    add_days((0..months).fold(day, |day, _| first_of_next_month(day)), i64::from(day.day()) - 1)
+}
+
 pub fn first_of_month(day: Date) -> Date {
     day.replace_day(1).expect("every month has a first day")
 }

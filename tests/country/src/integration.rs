@@ -11,8 +11,6 @@ use bytes::Bytes;
 use parking_lot::MutexGuard;
 use serde_json::{Value, json};
 
-pub const RECOVERED: &str = "REASON_BILL_RECOVERED";
-
 impl Country {
     /// The platform that calls the ledger.
     pub fn integrated(&self) -> MutexGuard<'_, Platform> {
@@ -102,9 +100,7 @@ impl Country {
     pub async fn resend(&self, bill: &str) -> bool {
         let mut row = self.integrated().bills[bill].clone();
         let aid = row.aid;
-        if self.send(bill, &mut row, aid, true).await == Some(Err(RECOVERED.into())) {
-            row.is_unsent = false;
-        }
+        self.send(bill, &mut row, aid, true).await;
         self.commit(bill, &mut row);
         !row.is_unsent
     }

@@ -4,6 +4,7 @@ use crate::calendar::{self, Clock};
 use crate::country::{Country, RECOVERY_TIME};
 use crate::deployment::desk::Desk;
 use crate::deployment::processes::{Processes, Victim};
+use crate::expected::enrolment::GAP_MONTHS;
 use crate::steps::{self, STEPS, Step, clearing, exports, founding, ids};
 use crate::story::Counts;
 use crate::{judge, operator, replacement, restore};
@@ -151,6 +152,17 @@ impl Run {
         judge::compare_registers(&self.country);
         judge::compare_books(&mut self.country).await;
         judge::compare_items(&self.country).await;
+
+        let waiting = steps::jobs::waiting(&self.country);
+        if !waiting.is_empty() {
+            self.begin_day(calendar::add_months(
+                calendar::add_days(self.country.clock.today(), 1),
+                GAP_MONTHS,
+            ))
+            .await;
+            steps::jobs::end_gaps(&mut self.country, &waiting).await;
+            judge::compare_books(&mut self.country).await;
+        }
     }
 
     async fn begin_day(&mut self, day: Date) {

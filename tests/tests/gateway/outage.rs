@@ -167,11 +167,14 @@ fn a_reload_holds_and_releases_single_bills() {
 
 /// The platform would otherwise drop the bill, and the hospital could settle the visit anew.
 #[test]
-fn a_recovered_settlement_is_neither_cancelled_nor_reversed() {
+fn a_recovered_settlement_is_cancelled_or_reversed_without_cash() {
     run(async |seed| {
         let hospital = Hospital::open(seed).await;
         // In part, and in full.
-        for amount in [Some("1.00".into()), None] {
+        for (amount, way) in
+            [Some("1.00"), None].into_iter().flat_map(|amount| [0, 1, 2].map(|way| (amount, way)))
+        {
+            let amount = amount.map(String::from);
             let original = hospital.msgid();
             let fee = json!({"psn_no": "PSNTEST-ID-1", "medfee_sumamt": 40});
             let settled = send(&hospital.gateway, &message("2207", &original, &fee)).await;
@@ -187,12 +190,18 @@ fn a_recovered_settlement_is_neither_cancelled_nor_reversed() {
             let reversal = json!({"psn_no": "PSNTEST-ID-1", "omsgid": original, "oinfno": "2207"});
             // This one leads to another request id. The payment is found by its reference, as it is after a day.
             let by_reference = json!({"psn_no": "PSNTEST-ID-1", "omsgid": original, "oinfno": "2304"});
-            for (infno, data) in
-                [("2208", row.cancellation_data()), ("2601", reversal), ("2601", by_reference)]
-            {
-                let answer = send(&hospital.gateway, &message(infno, &hospital.msgid(), &data)).await;
-                assert!(answer.contains(r#""infcode":-1"#) && answer.contains("追回"), "{infno}: {answer}");
+            let (infno, data) =
+                &[("2208", row.cancellation_data()), ("2601", reversal), ("2601", by_reference)][way];
+            let answer = send(&hospital.gateway, &message(infno, &hospital.msgid(), data)).await;
+            assert!(
+                answer.contains(r#""infcode":0"#) || way == 2 && !answer.contains("追回"),
+                "{infno}: {answer}"
+            );
+            if way == 0 {
+                let cancellation = Row::of(&serde_json::from_str(&answer).expect("JSON"));
+                assert_eq!(cancellation.aid().abs(), row.aid(), "{answer}");
             }
+            assert_eq!(super::hospital::outstanding_aid(&hospital.client, row.text("setl_id")).await, 0);
         }
     });
 }

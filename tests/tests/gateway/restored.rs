@@ -44,7 +44,7 @@ impl Hospital {
     }
 
     async fn catch_up(&self) {
-        let report = self.client.acting_as(Caller::province("41")).report_caught_up("41");
+        let report = self.client.acting_as(Caller::province("41")).report_caught_up("41").no_files();
         report.send().await.expect("an answer").done().expect("it is recorded");
     }
 

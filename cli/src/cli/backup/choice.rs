@@ -84,6 +84,21 @@ impl Choice {
         folder.plan_restore(Some(index)).ok_or_else(|| self.out_of_range(index))
     }
 
+    /// Fails if a plan would give up the work of a later cluster, unless `--until` says so.
+    pub fn check_not_replaced(&self, plan: &RestorePlan) -> Result<(), CliError> {
+        for folder in self.folders().filter(|_| self.until.is_none()) {
+            if let Some(successor) = super::service::successor(folder, &plan.backup.cluster, plan.until)? {
+                let message = tr!(
+                    "a restore has replaced this cluster by {successor}, which has worked since",
+                    successor
+                );
+                let next = tr!("restore that cluster; or give up all its work: --until {}", plan.until);
+                return Err(CliError::new(Exit::Differs, message).next(next));
+            }
+        }
+        Ok(())
+    }
+
     /// Fails if `--log` names a folder that has nothing of a cluster. It would pass for one without later entries.
     fn check_log_folder(&self, cluster: &str) -> Result<(), CliError> {
         let Some(log) = &self.log else { return Ok(()) };

@@ -100,19 +100,22 @@ fn schedule_path(out: &Path, cluster: &str) -> PathBuf {
     out.join(format!("{cluster}.schedule"))
 }
 
-/// Fails if the service has already run for a cluster that a restore has made in place of this one.
-fn check_not_replaced(out: &Path, cluster: &str, index: u64) -> Result<(), CliError> {
+/// The cluster that a restore has made in place of this one, if the service has run for it. That of a rehearsal has no service.
+pub(super) fn successor(out: &Path, cluster: &str, index: u64) -> Result<Option<String>, CliError> {
     let is_successor = |other: &&NamedFile| {
         other.cluster != cluster
             && Restore::of(&other.cluster).is_some_and(|restore| restore.begins > index)
             && schedule_path(out, &other.cluster).exists()
     };
-    let files = named_files(out)?;
-    let Some(successor) = files.iter().find(is_successor) else { return Ok(()) };
-    let message = tr!("the nodes belong to a cluster that a restore has replaced by {}", successor.cluster);
+    Ok(named_files(out)?.iter().find(is_successor).map(|file| file.cluster.clone()))
+}
+
+fn check_not_replaced(out: &Path, cluster: &str, index: u64) -> Result<(), CliError> {
+    let Some(successor) = successor(out, cluster, index)? else { return Ok(()) };
+    let message = tr!("the nodes belong to a cluster that a restore has replaced by {}", successor);
     Err(CliError::new(Exit::WrongCluster, message).next(tr!(
         "stop these nodes; if that restore was a rehearsal, delete {file}",
-        schedule_path(out, &successor.cluster).display()
+        schedule_path(out, &successor).display()
     )))
 }
 

@@ -133,6 +133,8 @@ fn print_report(report: &UpdateReport, output: Output) {
             let rejects = report.rejects.as_deref().map(Path::to_string_lossy);
             let mut object = json!({ "changes": changes, "partly": tally.partly, "rejects": rejects });
             object["conflicts"] = json!(report.conflicts.as_deref().map(Path::to_string_lossy));
+            let waiting = report.waiting.as_deref().map(Path::to_string_lossy);
+            object["waiting"] = json!({ "rows": tally.waiting, "file": waiting });
             for (key, _, rows) in counts {
                 object[key] = json!({ "rows": rows });
             }
@@ -149,6 +151,13 @@ fn print_report(report: &UpdateReport, output: Output) {
             }
             show::line(show::render(&table));
             print_rejects(tally.partly, report.rejects.as_deref());
+            if let Some(path) = &report.waiting {
+                show::line(tr!(
+                    "rows of residents that wait while an employee's relations go on: {count}; {place} says until when",
+                    tally.waiting,
+                    path.display()
+                ));
+            }
             if let Some(path) = &report.conflicts {
                 show::next_step(tr!(
                     "{} has the conflicts and disputed deaths: an area sends it to its province, and a province to the national agency",

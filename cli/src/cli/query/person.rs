@@ -85,7 +85,8 @@ fn death(person: &Value) -> String {
 /// What the account of a person who has died may still pay (rule `death-last-bills`).
 fn last_bills(person: &Value, policy: &Value) -> Option<String> {
     let can_pay = person["account"].is_object() && !is_outside(person);
-    if !can_pay || person["wallet_active"] != true || !person["suspension"].is_null() {
+    let is_suspended = ["suspension", "account_stop"].iter().any(|field| !person[field].is_null());
+    if !can_pay || person["wallet_active"] != true || is_suspended {
         return None;
     }
     let died: prost_types::Timestamp =

@@ -156,3 +156,19 @@ async fn an_insurance_that_pays_nothing_ends_no_aid() {
     assert_eq!(secured.person("TEST-2").await.donors.len(), 1);
     secured.cluster.node.shutdown().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_resident_row_of_a_beneficiary_in_arrears_is_listed_as_waiting() {
+    let secured = Secured::with_employees(2).await;
+    secured.bind("32", "TEST-1", "TEST-2").await;
+    let both = "TEST-2,310,320500,欠费,,\nTEST-2,390,320100,1,,\n";
+    for (who, rows, line) in [("32", both, 3), ("41", "TEST-2,390,410100,1,,\n", 2)] {
+        let waiting = &secured.update(who, rows, &[]).await.json(0)["waiting"];
+        assert_eq!(waiting["rows"], 1, "{rows}");
+        let list = std::fs::read_to_string(waiting["file"].as_str().expect("a file")).expect("a list");
+        assert!(list.contains(&format!("\n{line},{},20", super::id("TEST-2"))), "{list}");
+    }
+    assert_eq!(secured.facts("TEST-2").await, "310 320500 Arrears");
+    assert_eq!(secured.person("TEST-2").await.donors.len(), 1);
+    secured.cluster.node.shutdown().await;
+}

@@ -76,7 +76,7 @@ impl Client {
 
     /// Says that a province has entered again what a restore has lost.
     pub fn report_caught_up(&self, province: impl Into<String>) -> Call<pb::ReportCaughtUp> {
-        Call::new(self, pb::ReportCaughtUp { province: province.into(), withdrawn: false })
+        Call::new(self, pb::ReportCaughtUp { province: province.into(), ..Default::default() })
     }
 
     /// Sets an area's tariff for a premium of a year, from a date on. Any amount is allowed, unless
@@ -196,6 +196,14 @@ impl Call<pb::SetTariff> {
     /// Says that the area does not offer this insurance.
     pub fn not_offered(mut self) -> Call<pb::SetTariff> {
         self.verb.tariff = Some(set_tariff::Tariff::NotOffered(pb::NotOffered {}));
+        self
+    }
+}
+
+impl Call<pb::ReportCaughtUp> {
+    /// Says that the province has no file of a till to enter.
+    pub fn no_files(mut self) -> Call<pb::ReportCaughtUp> {
+        self.verb.no_files = true;
         self
     }
 }

@@ -2,7 +2,7 @@
 
 use super::BookRows;
 use crate::documents::DocumentReader;
-use identity::{DocumentFault, IdentityDocument};
+use identity::{DocumentFault, IdentityDocument, OddNumbers};
 use ledger::Fen;
 use spreadsheet::{RawCell, TableReader, is_scientific_notation, merged_amount_error, yuan};
 use std::io::Read;
@@ -106,6 +106,18 @@ impl BookRows {
 
     pub fn identity_document(&self, columns: PersonColumns) -> Result<IdentityDocument, String> {
         read_document(&self.table, columns, &self.documents)
+    }
+
+    /// A document and its id, whatever its check digit. It says nothing about the file's other numbers.
+    pub(crate) fn unchecked_document(
+        &self,
+        columns: PersonColumns,
+    ) -> Result<(Uuid, IdentityDocument), String> {
+        let Some(key) = &self.book.key else {
+            return Err(tr!("it has identity numbers, whose ids need --person-key"));
+        };
+        let document = read_document(&self.table, columns, &DocumentReader::new(OddNumbers::Admit, None))?;
+        Ok((key.id(&document), document))
     }
 
     /// False if a spreadsheet has made a date or a rounded number of a cell.

@@ -6,12 +6,13 @@ use client::{Insurance, InsuranceStatus as Status, v1};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-/// The case number under which the day of a death is set.
-const DEATH_CASE_NUMBER: &str = "gongji-load";
+/// The case number under which the day of a death is set, or an id is replaced.
+const CASE_NUMBER: &str = "gongji-load";
 
 /// The kinds by which changes are counted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
 pub enum ChangeKind {
+    IdReplaced,
     Enrolled,
     /// A provisional enrolment is confirmed or corrected.
     Confirmed,
@@ -35,6 +36,7 @@ impl ChangeKind {
     /// Its name in JSON.
     pub fn key(self) -> &'static str {
         match self {
+            ChangeKind::IdReplaced => "id_replaced",
             ChangeKind::Enrolled => "enrolled",
             ChangeKind::Confirmed => "confirmed",
             ChangeKind::Arrived => "arrived",
@@ -56,6 +58,7 @@ impl ChangeKind {
     /// Its name for people.
     pub fn label(self) -> String {
         match self {
+            ChangeKind::IdReplaced => tr!("new identity document"),
             ChangeKind::Enrolled => tr!("new enrolment"),
             ChangeKind::Confirmed => tr!("provisional enrolment replaced"),
             ChangeKind::Arrived => tr!("move from another agency"),
@@ -82,6 +85,10 @@ impl ChangeKind {
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
 pub enum Change {
+    /// The record of a former document gets the person's id.
+    ReplaceId {
+        former: uuid::Bytes,
+    },
     /// An enrolment. `kind` says what it means for this person.
     Enrol {
         kind: ChangeKind,
@@ -106,6 +113,7 @@ pub enum Change {
 impl Change {
     pub fn kind(&self) -> ChangeKind {
         match self {
+            Change::ReplaceId { .. } => ChangeKind::IdReplaced,
             Change::Enrol { kind, .. } => *kind,
             Change::Move { .. } => ChangeKind::Moved,
             Change::SetStatus(Status::Stopped) => ChangeKind::Stopped,
@@ -120,10 +128,11 @@ impl Change {
         }
     }
 
-    /// The new insurance, area or day, if its kind does not say everything.
+    /// The former id, or the new insurance, area or day, if its kind does not say everything.
     pub fn value(&self) -> Option<String> {
         match self {
             Change::Enrol { insurance, area, .. } => Some(format!("{} {area}", i32::from(*insurance))),
+            Change::ReplaceId { former } => Some(Uuid::from_bytes(*former).to_string()),
             Change::Move { to } => Some(to.clone()),
             Change::DateDeath { day } => Some(day.clone()),
             Change::SetStatus(_) | Change::SetRetired(_) | Change::Terminate | Change::RegisterDeath => None,
@@ -133,6 +142,11 @@ impl Change {
     pub(super) fn call(&self, person: Uuid) -> Call {
         let person = person.to_string();
         match self.clone() {
+            Change::ReplaceId { former } => Call::ReplaceId(v1::ReplaceId {
+                person: Uuid::from_bytes(former).to_string(),
+                new_id: person,
+                file: CASE_NUMBER.to_owned(),
+            }),
             Change::Enrol { insurance, area, retired, .. } => {
                 Call::EnrolPerson(v1::EnrolPerson { person, insurance: insurance.into(), area, retired })
             }
@@ -147,7 +161,7 @@ impl Change {
             }),
             Change::RegisterDeath => Call::RegisterDeath(v1::RegisterDeath { person }),
             Change::DateDeath { day } => {
-                Call::DateDeath(v1::DateDeath { person, day, file: DEATH_CASE_NUMBER.to_owned() })
+                Call::DateDeath(v1::DateDeath { person, day, file: CASE_NUMBER.to_owned() })
             }
         }
     }

@@ -1,50 +1,24 @@
 //! The comparison of a file with the ledger: its rows are sorted by person, and many persons are looked up at a time.
 
-use super::change::{Change, ChangeKind, ChangedPerson};
+use super::change::ChangedPerson;
 use super::conflicts::Conflict;
-use super::order::Statement;
-use super::plan::{Plan, Planner, insured_elsewhere, registered_as_dead};
+use super::former::{Claims, Former};
+use super::look_up::{Finding, LookUp, PersonLine, Round};
+use super::plan::{Plan, Planner, insured_elsewhere};
 use super::row::{Columns, Facts};
-use super::{RejectedLine, UnknownPersons, Update, UpdatePlan, UpdateTally};
-use crate::agency::{Agency, MAX_PERSONS_PER_SEARCH, Presence, describe_refusal, optional, run_concurrently};
+use super::{RejectedLine, Update, UpdatePlan, UpdateTally};
+use crate::agency::{Agency, MAX_PERSONS_PER_SEARCH, Presence, optional, run_concurrently};
 use crate::book::cells::PERSON;
 use crate::sorter::{ExternalSorter, SortedRows};
-use client::v1::event::Kind;
-use client::{Outcome, Reason, v1};
 use futures::{StreamExt, TryStreamExt, stream};
 use ledger::level;
 use runtime::CliError;
-use serde::{Deserialize, Serialize};
 use std::collections::{BTreeSet, HashMap};
 use std::pin::pin;
 use uuid::Uuid;
 
 /// The most persons that are being looked up.
 const MAX_CONCURRENT_LOOKUPS: usize = 128;
-
-/// A row whose person can be read. Such rows are ordered by person, then by line.
-#[derive(PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
-struct PersonLine {
-    person: uuid::Bytes,
-    line: u64,
-    /// The error is the reason why the other cells cannot be read.
-    facts: Result<Facts, String>,
-}
-
-/// The two rounds of lookups. A file may have a person under several ids, whose rows must be judged together.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Round {
-    /// By the ids of the file. It puts off the persons who have several ids.
-    FileIds,
-    /// These persons, by their current ids.
-    CurrentIds,
-}
-
-/// The result of looking a person up.
-enum Finding {
-    PutOff { current_id: Uuid },
-    Judged { ends_relations: bool, plan: Result<Plan, String> },
-}
 
 pub(super) async fn compare(update: &Update<'_>) -> Result<UpdatePlan, CliError> {
     let Update { book, checked, agency, observer, .. } = *update;
@@ -55,8 +29,10 @@ pub(super) async fn compare(update: &Update<'_>) -> Result<UpdatePlan, CliError>
         changed: ExternalSorter::beside(&book.path),
         rejected: ExternalSorter::beside(&book.path),
         conflicts: ExternalSorter::beside(&book.path),
+        waiting: Vec::new(),
     };
-    let (mut lines, areas) = sort_by_person(update, &mut plan)?;
+    let claims = &Claims::default();
+    let (mut lines, areas) = sort_by_person(update, &mut plan, claims)?;
     let pools = pools(agency, areas).await?;
     let columns = Columns::of(&book.rows()?);
     let planner = &Planner {
@@ -74,22 +50,26 @@ pub(super) async fn compare(update: &Update<'_>) -> Result<UpdatePlan, CliError>
         let persons = stream::iter(std::iter::from_fn(|| next_person(&mut sorted).transpose()));
         let searched = persons.chunks(MAX_PERSONS_PER_SEARCH).then(|persons| async move {
             let persons = persons.into_iter().collect::<Result<Vec<_>, _>>()?;
-            let ids: Vec<Uuid> = persons.iter().map(|rows| Uuid::from_bytes(rows[0].person)).collect();
-            let presence = agency.presence(&ids).await?;
+            let presence = search(agency, &persons).await?;
             Ok::<_, CliError>(stream::iter(persons.into_iter().zip(presence).map(Ok::<_, CliError>)))
         });
         let lookups = searched.try_flatten().map(|searched| async move {
-            let (rows, presence) = searched?;
-            Ok::<_, CliError>((look_up(update, planner, &rows, presence, round).await?, rows))
+            let (rows, (presence, formers)) = searched?;
+            let finding =
+                LookUp { update, planner, claims, rows: &rows, round }.run(presence, &formers).await?;
+            Ok::<_, CliError>((finding, rows))
         });
         let mut findings = pin!(lookups.buffer_unordered(MAX_CONCURRENT_LOOKUPS));
         while let Some((finding, rows)) = findings.try_next().await? {
+            claims.note_present(rows[0].person);
             match finding {
                 Finding::PutOff { current_id } => {
                     let person = current_id.into_bytes();
                     rows.into_iter().try_for_each(|row| lines.add(PersonLine { person, ..row }))?;
                 }
-                Finding::Judged { ends_relations, plan: of_person } => {
+                Finding::Judged { ends_relations, plan: of_person, waiting } => {
+                    plan.tally.waiting += waiting.len() as u64;
+                    plan.waiting.extend(waiting);
                     plan.ended += u64::from(ends_relations);
                     plan.added += u64::from(!ends_relations && of_person.as_ref().is_ok_and(Plan::only_adds));
                     plan.add(rows, of_person)?;
@@ -101,11 +81,30 @@ pub(super) async fn compare(update: &Update<'_>) -> Result<UpdatePlan, CliError>
     Ok(plan)
 }
 
+/// For the rows of each person: her presence, and those of her former documents that are enrolled.
+async fn search(
+    agency: &Agency,
+    persons: &[Vec<PersonLine>],
+) -> Result<Vec<(Presence, Vec<(Former, Presence)>)>, CliError> {
+    let formers = |rows: &[PersonLine]| rows.iter().filter_map(|row| row.former).collect::<Vec<_>>();
+    let own_ids = persons.iter().map(|rows| rows[0].person);
+    let former_ids = persons.iter().flat_map(|rows| formers(rows)).map(|former| former.id);
+    let ids: Vec<Uuid> = own_ids.chain(former_ids).map(Uuid::from_bytes).collect();
+    let presence = agency.presence(&ids).await?;
+    let mut of_formers = presence[persons.len()..].iter().copied();
+    let found = persons.iter().zip(&presence).map(|(rows, own)| {
+        let formers = formers(rows).into_iter().zip(&mut of_formers);
+        (*own, formers.filter(|(_, presence)| presence.is_enrolled()).collect())
+    });
+    Ok(found.collect())
+}
+
 /// Reads the file, and counts the rows that need no lookup in `plan`. Returns the others, and the areas of the province
 /// that they name.
 fn sort_by_person(
     update: &Update<'_>,
     plan: &mut UpdatePlan,
+    claims: &Claims,
 ) -> Result<(ExternalSorter<PersonLine>, BTreeSet<String>), CliError> {
     let mut lines = ExternalSorter::beside(&update.book.path);
     let mut areas = BTreeSet::new();
@@ -126,7 +125,15 @@ fn sort_by_person(
             areas.insert(area.clone());
         }
         match rows.person(PERSON) {
-            Ok(person) => lines.add(PersonLine { person: person.into_bytes(), line, facts })?,
+            Ok(person) => {
+                let (former, facts) = match Former::read(&rows, person) {
+                    Ok(former) => (former, facts),
+                    Err(reason) => (None, Err(reason)),
+                };
+                let person = person.into_bytes();
+                former.iter().for_each(|former| claims.add(*former, person));
+                lines.add(PersonLine { person, line, facts, former })?;
+            }
             Err(reason) => plan.reject(line, reason)?,
         }
     }
@@ -159,80 +166,6 @@ fn next_person(sorted: &mut SortedRows<PersonLine>) -> Result<Option<Vec<PersonL
         rows.push(row);
     }
     Ok(Some(rows))
-}
-
-async fn look_up(
-    update: &Update<'_>,
-    planner: &Planner<'_>,
-    rows: &[PersonLine],
-    presence: Presence,
-    round: Round,
-) -> Result<Finding, CliError> {
-    let id = Uuid::from_bytes(rows[0].person);
-    let person = if presence == Presence::NotEnrolled { None } else { update.agency.person(id).await? };
-    if let Some(v1::Person { person, former_ids, .. }) = &person
-        && round == Round::FileIds
-        && !former_ids.is_empty()
-        && let Ok(current_id) = person.parse()
-    {
-        return Ok(Finding::PutOff { current_id });
-    }
-    let is_unknown = person.is_none() && matches!(presence, Presence::NotEnrolled | Presence::Untold);
-    if is_unknown && update.unknown == UnknownPersons::LeaveOut {
-        return Ok(Finding::Judged { ends_relations: false, plan: Ok(Plan::LeftOut) });
-    }
-
-    // A row that cannot be read may be the one that counts, so nothing follows from the others.
-    let statements = rows.iter().map(|row| match &row.facts {
-        Ok(facts) => Ok(Statement { line: row.line, facts: facts.clone() }),
-        Err(_) => Err(tr!("line {} has the same person, and cannot be read", row.line)),
-    });
-    let plan =
-        statements.collect::<Result<_, _>>().and_then(|rows| planner.plan(rows, person.as_ref(), presence));
-    let Ok(Plan::Changes { changes, line }) = &plan else {
-        return Ok(Finding::Judged { ends_relations: false, plan });
-    };
-
-    let mut ends_relations = changes.iter().any(|change| change.kind().ends_insurance());
-    match changes.first() {
-        Some(Change::Enrol { kind: ChangeKind::Confirmed, insurance, .. }) => {
-            ends_relations |= person.is_some_and(|person| person.insurance() != *insurance);
-        }
-        // The record is another agency's, so only a forecast tells what the enrolment would do.
-        Some(enrolment @ Change::Enrol { kind: ChangeKind::Arrived | ChangeKind::Enrolled, .. })
-            if presence != Presence::NotEnrolled =>
-        {
-            match update.agency.forecast(enrolment.call(id)).await? {
-                Outcome::Done(receipt) => {
-                    ends_relations |= receipt
-                        .events
-                        .iter()
-                        .any(|event| matches!(event.kind, Some(Kind::RelationReleased(_))));
-                }
-                outcome => {
-                    let row =
-                        rows.iter().find(|row| row.line == *line).expect("the plan has one of the rows");
-                    return Ok(Finding::Judged {
-                        ends_relations: false,
-                        plan: row.facts.clone().and_then(|row| plan_after_refusal(&outcome, row)),
-                    });
-                }
-            }
-        }
-        _ => {}
-    }
-    Ok(Finding::Judged { ends_relations, plan })
-}
-
-/// What becomes of the rows of a person whom the ledger would not enrol.
-fn plan_after_refusal(outcome: &Outcome, row: Facts) -> Result<Plan, String> {
-    let Outcome::Refused(refused) = outcome else { return Err(insured_elsewhere()) };
-    match refused.reason {
-        Reason::PersonDeceased if row.status == v1::InsuranceStatus::Deceased => Ok(Plan::LeftOut),
-        Reason::PersonDeceased => Err(registered_as_dead()),
-        Reason::PersonEnrolled => Ok(Plan::Conflict(row)),
-        _ => Err(describe_refusal(refused)),
-    }
 }
 
 impl UpdatePlan {

@@ -22,13 +22,18 @@ pub(super) fn is_of_same_kind(row: &Facts, person: &v1::Person) -> bool {
 }
 
 /// The insurance in a row. None for a death, and without a status. A missing kind is the ledger's, or else the higher one.
-fn insurance_in(row: &Facts, person: Option<&v1::Person>, is_donor: bool) -> Option<Present> {
+fn insurance_in(row: &Facts, person: Option<&v1::Person>) -> Option<Present> {
     let kind = match row.insurance {
         Insurance::Unspecified => person.map_or(Insurance::Employee, v1::Person::insurance),
         named => named,
     };
     let (insurance, status) = wire::insurance_from_proto(kind.into(), row.status.into())?;
-    (row.status != Status::Deceased).then_some(Present { insurance, status, is_donor })
+    (row.status != Status::Deceased).then_some(Present {
+        insurance,
+        status,
+        is_donor: false,
+        bridges_gap: false,
+    })
 }
 
 /// A frozen insurance keeps its place, but takes nobody from another one: nothing is paid from it.
@@ -36,7 +41,7 @@ fn rank(row: &Facts, person: Option<&v1::Person>) -> Option<Rank> {
     if row.status == Status::Frozen && !person.is_some_and(|person| is_of_same_kind(row, person)) {
         return Some(Rank::Arrears);
     }
-    insurance_in(row, person, false).map(|named| Rank::of(named.insurance, named.status))
+    insurance_in(row, person).map(|named| Rank::of(named.insurance, named.status))
 }
 
 /// Compares a row with the insurance that a person has with another agency.
@@ -51,7 +56,8 @@ pub(super) fn weigh(row: &Facts, present: Option<Present>) -> Option<Ordering> {
 pub(super) fn drop_lower(rows: &mut Vec<Statement>, person: &v1::Person, in_ledger: Present) {
     let own = rows.iter().filter(|row| names_insurance_of(&row.facts, person));
     let own = own.max_by_key(|row| precedence(&row.facts, Some(person)));
-    let own = own.and_then(|row| insurance_in(&row.facts, Some(person), in_ledger.is_donor));
+    let own = own.and_then(|row| insurance_in(&row.facts, Some(person)));
+    let own = own.map(|Present { insurance, status, .. }| Present { insurance, status, ..in_ledger });
     // Nothing can be lower than a guess of a binding, or than an insurance that is over.
     if own.is_none() && (person.provisional || person.status() == Status::Terminated) {
         return;

@@ -167,7 +167,7 @@ fn is_passed_over(rows: &BookRows) -> bool {
 }
 
 /// Parses a cell, unless it is empty.
-fn if_filled<T>(
+pub(super) fn if_filled<T>(
     rows: &BookRows,
     name: &str,
     parse: impl FnOnce(&str) -> Result<T, String>,

@@ -1,10 +1,10 @@
 //! Sends the planned changes: those of one person in their order, and those of many persons side by side.
 
-use super::change::ChangedPerson;
-use super::{RejectedLine, Update, UpdateTally};
+use super::change::{ChangeKind, ChangedPerson};
+use super::{RejectedLine, Update, UpdateTally, former};
 use crate::agency::{Agency, describe_refusal};
 use crate::sorter::ExternalSorter;
-use client::{Reason, Refused};
+use client::Reason;
 use futures::{StreamExt, TryStreamExt, stream};
 use runtime::CliError;
 use std::pin::pin;
@@ -19,7 +19,7 @@ struct Sent {
     /// The number of changes that the ledger has.
     made: usize,
     /// The refusal of the next change, after which no other one is sent.
-    refused: Option<Refused>,
+    refused: Option<String>,
 }
 
 /// Sends all changes. `tally` has counted them as planned, and afterwards counts them as they were made.
@@ -45,7 +45,7 @@ pub(super) async fn send_all(
             let Some(refused) = refused else { continue };
 
             let change = person.changes[made].kind().label();
-            let mut reason = tr!("{}: {}", change, describe_refusal(&refused));
+            let mut reason = tr!("{}: {}", change, refused);
             if made > 0 {
                 tally.partly += 1;
                 reason = tr!("the row's earlier changes are made, but not this one: {}", reason);
@@ -67,6 +67,13 @@ pub(super) async fn send_all(
 async fn send_batch(agency: &Agency, persons: Vec<ChangedPerson>) -> Result<Vec<Sent>, CliError> {
     let mut batch: Vec<Sent> =
         persons.into_iter().map(|person| Sent { person, made: 0, refused: None }).collect();
+    // If a binding has enrolled a new id since the comparison, its replacement would join two records.
+    let renamed = batch.iter_mut().filter(|sent| sent.person.changes[0].kind() == ChangeKind::IdReplaced);
+    let renamed: Vec<&mut Sent> = renamed.collect();
+    let ids: Vec<_> = renamed.iter().map(|sent| sent.person.person()).collect();
+    for (sent, presence) in renamed.into_iter().zip(agency.presence(&ids).await?) {
+        sent.refused = presence.is_enrolled().then(former::both_are_enrolled);
+    }
     loop {
         let unrefused = batch.iter().enumerate().filter(|(_, sent)| sent.refused.is_none());
         let calls: Vec<_> = unrefused
@@ -81,7 +88,7 @@ async fn send_batch(agency: &Agency, persons: Vec<ChangedPerson>) -> Result<Vec<
             match answer {
                 // With these two reasons, somebody else has made the change since the comparison.
                 Err(refused) if !matches!(refused.reason, Reason::StatusUnchanged | Reason::SameArea) => {
-                    batch[index].refused = Some(refused);
+                    batch[index].refused = Some(describe_refusal(&refused));
                 }
                 _ => batch[index].made += 1,
             }

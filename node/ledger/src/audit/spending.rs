@@ -7,7 +7,7 @@ use crate::decision::{Event, Outcome};
 use crate::id::Position;
 use crate::money::Fen;
 use crate::rules::{TOMBSTONE_FINGERPRINT, usage};
-use crate::state::{Destination, HoldState, Payee, PaymentNo, PaymentRecord, PersonNo, RefundNo, Use};
+use crate::state::{Destination, HoldState, Payee, PaymentNo, PaymentRecord, PersonNo, RefundNo, State, Use};
 use alloc::vec::Vec;
 use core::ops::Range;
 
@@ -74,7 +74,7 @@ impl Auditor<'_, '_> {
             self.audit.expect(Invariant::Split, id, !has_empty_leg, "the amount of a leg is zero");
 
             let message = "more was refunded than paid, or in the wrong order";
-            self.audit.check(Invariant::Refunds, id, is_refunded_in_order(record), message);
+            self.audit.check(Invariant::Refunds, id, is_refunded_in_order(state, record), message);
 
             let in_time = self.is_possible_time(record.at) && self.is_possible_time(record.authorised);
             let in_time = in_time && self.are_in_order(record.authorised, record.at);
@@ -137,7 +137,8 @@ impl Auditor<'_, '_> {
                     Premium::Care => Use::CarePremium,
                 };
                 let slot: (PersonNo, Premium, u16) = (record.beneficiary, premium, year);
-                let taken = state.premiums.get(slot) == Some(number);
+                let taken = state.premiums.get(slot) == Some(number)
+                    || state.further_premiums.get(slot).is_some_and(|further| further.contains(&number));
                 // Another area of the province may present the premium of a provisional insurance.
                 let is_presented = state.rule_level() >= crate::level::BILL_REVISIONS
                     && record.home.province() == record.area.province()
@@ -251,12 +252,17 @@ fn total_refunded(record: &PaymentRecord) -> i128 {
 }
 
 /// True if the parts were refunded in order. A part is refunded only after those before it are
-/// refunded completely. If a refund was undone, any order is possible.
-fn is_refunded_in_order(record: &PaymentRecord) -> bool {
+/// refunded completely. If a refund was undone, any order is possible. A recovery leaves the cash.
+fn is_refunded_in_order(state: &State, record: &PaymentRecord) -> bool {
     // The amount of each part and its refunded amount, in the order of refunds.
     let own = (record.own.amount, record.own.refunded);
     let mut order: Vec<(Fen, Fen)> = Vec::with_capacity(record.legs.len() + 2);
-    order.push((record.cash, record.cash_refunded));
+    let may_skip_cash =
+        state.rule_level() >= crate::level::RECOVERIES_ARE_DEDUCTED && record.last_refund.is_some();
+    order.push((
+        if may_skip_cash { record.cash.min(record.cash_refunded) } else { record.cash },
+        record.cash_refunded,
+    ));
     if !record.own_first {
         order.push(own);
     }

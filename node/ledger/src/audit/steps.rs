@@ -106,6 +106,9 @@ pub fn audit_in_steps(source: &mut dyn StateSource, worksheet: &mut dyn Workshee
     steps.scan_records(steps.source.state().premiums.iter(), |auditor, premiums| {
         auditor.check_premiums(premiums)
     })?;
+    let further = steps.source.state().further_premiums.iter();
+    let further = further.flat_map(|(key, payments)| payments.into_iter().map(move |payment| (key, payment)));
+    steps.scan_records(further, |auditor, premiums| auditor.check_premiums(premiums))?;
     steps.check_clearing()?;
     steps.run_step(0, |auditor| auditor.check_indexes())?;
     Some(steps.audit)

@@ -34,7 +34,7 @@ impl LastRestore {
         // The machine that has restored the ledger may have had a wrong clock.
         let is_recent = |now: Stamp| now <= self.at.max(self.lost_after).plus_ms(UNREPORTED_MS);
         let Some(activation) = state.activation_of(level::CATCH_UP) else { return is_recent(state.time()) };
-        let reported = state.provinces.get(province).and_then(|record| record.caught_up);
+        let reported = state.provinces.get(province).and_then(|record| record.catch_up?.reported);
         reported.is_none_or(|reported| reported.index < self.begins)
             && (activation.index < self.begins || is_recent(activation.at))
     }
@@ -75,6 +75,12 @@ pub fn lost_bills(state: &State, institution: Institution) -> impl Iterator<Item
     };
     let reported = state.codes_sharing_bills(institution).flat_map(of_code).map(|((_, bill), _)| bill);
     reported.filter(move |bill| !is_known(state, institution, *bill))
+}
+
+/// The time at which an institution's province has withdrawn its report, if it has made none since.
+pub fn withdrawn_at(state: &State, institution: Institution) -> Option<Stamp> {
+    let province = state.institutions.get(institution)?.area.province();
+    state.provinces.get(province)?.catch_up?.withdrawn_at
 }
 
 /// True if the ledger has a payment or a revision of a bill.

@@ -196,8 +196,8 @@ impl<'a> Resolver<'a> {
             }
             Event::InstitutionRegistered { institution, .. }
             | Event::InstitutionReplaced { institution, .. }
-            | Event::Suspended { party: Party::Institution(institution) }
-            | Event::SuspensionLifted { party: Party::Institution(institution) } => {
+            | Event::Suspended { party: Party::Institution(institution), .. }
+            | Event::SuspensionLifted { party: Party::Institution(institution), .. } => {
                 self.found.institution = Some(institution);
             }
 
@@ -213,8 +213,8 @@ impl<'a> Resolver<'a> {
             | Event::DeathRevoked { person, .. }
             | Event::CreditBooked { person, .. }
             | Event::EnrolledProvisionally { person }
-            | Event::Suspended { party: Party::Person(person) }
-            | Event::SuspensionLifted { party: Party::Person(person) } => {
+            | Event::Suspended { party: Party::Person(person), .. }
+            | Event::SuspensionLifted { party: Party::Person(person), .. } => {
                 self.add_person(person, PartyRole::Owner)?;
             }
             Event::PrioritySet { beneficiary } => {
@@ -286,10 +286,14 @@ impl<'a> Resolver<'a> {
             Event::OfferDeclined { relation, amount, .. }
             | Event::OfferReturned { relation, amount, .. }
             | Event::QuotaReduced { relation, amount, .. }
-            | Event::QuotaExpired { relation, returned: amount }
-            | Event::RelationReleased { relation, returned: amount, .. } => {
+            | Event::QuotaExpired { relation, returned: amount } => {
                 let donor = self.add_relation(relation)?;
                 self.post(donor, Freed, amount);
+            }
+            Event::RelationReleased { relation, returned, ref retained, .. } => {
+                let donor = self.add_relation(relation)?;
+                let retained = retained.as_ref().map_or(Fen::ZERO, |retained| retained.amount);
+                self.post(donor, Freed, returned.checked_add(retained)?);
             }
             Event::QuotaReturned { donor, amount } => {
                 let donor = self.add_person(donor, PartyRole::Donor)?;

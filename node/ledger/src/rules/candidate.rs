@@ -59,7 +59,11 @@ impl<'a> Candidate<'a> {
             }
             record.wallet_active = present.wallet_active;
             record.wallet_closed = present.wallet_closed;
-            record.suspended.clone_from(&present.suspended);
+            let mut suspensions = state.suspensions(present);
+            suspensions
+                .account
+                .take_if(|_| record.paying_area().province() != present.paying_area().province());
+            record.set_suspensions(suspensions);
         }
         let id = known.map_or(id, |person| state.current_id(person));
         Ok(Candidate { id, number: None, record: Cow::Owned(record), enrolment: Some(enrolment) })

@@ -7,8 +7,9 @@ use super::candidate::Candidate;
 use super::{
     AcceptOffer, AuthoriseSpend, BookCredit, Call, ClosePeriod, ConfirmClearing, ConfirmSpend, DebitAccount,
     FundApplication, FundPrepayment, FundQuota, ImportQuota, ImportRelation, PayClearing, PayPremium, Payout,
-    ProposeRelation, Recover, ReduceQuota, Refund, ReversePayment, SetQuota, Settle, booking, invoice, pay,
-    pay_premium, recall_clearing, recall_import, recall_prepayment, release, retention, set_quota,
+    ProposeRelation, RecallImport, Recover, ReduceQuota, Refund, ReversePayment, SetQuota, Settle, booking,
+    invoice, pay, pay_premium, recall_clearing, recall_import, recall_prepayment, recover, release,
+    retention, set_quota,
 };
 use crate::command::{Caller, PayoutReason, Tariff};
 use crate::decision::{Hint, Refusal, UnknownParty};
@@ -98,6 +99,11 @@ pub(crate) fn hint(state: &State, caller: &Caller, call: &Call, refusal: Refusal
             let paid = state.premium_paid(state.find_person(*beneficiary)?, *premium, *year)?;
             Some(Hint::Earlier(vec![state.payments.key(paid).0]))
         }
+        (Refusal::PremiumPaid | Refusal::PremiumDiffers, Call::ReviseBill(revision))
+            if state.rule_level() >= level::TARIFFS_BIND =>
+        {
+            revision.premium_claim(state, caller)?.hint(state)
+        }
         (Refusal::PremiumNotOffered, Call::PayPremium(PayPremium { beneficiary, premium, year, .. })) => {
             let area = state.home_area(state.find_person(*beneficiary)?);
             let prices = state.tariffs.get((area, *premium, *year))?;
@@ -117,10 +123,13 @@ pub(crate) fn hint(state: &State, caller: &Caller, call: &Call, refusal: Refusal
         (Refusal::HoldExceeded, Call::ConfirmSpend(ConfirmSpend { hold, .. })) => {
             Some(Hint::AtMost(state.holds.get(*hold)?.amount))
         }
-        (
-            Refusal::RefundExceedsPayment,
-            Call::Refund(Refund { payment, .. }) | Call::Recover(Recover { payment, .. }),
-        ) => Some(Hint::AtMost(state.payments.get(*payment)?.unrefunded())),
+        (Refusal::RefundExceedsPayment, Call::Refund(Refund { payment, .. })) => {
+            Some(Hint::AtMost(state.payments.get(*payment)?.unrefunded()))
+        }
+        (Refusal::RefundExceedsPayment, Call::Recover(Recover { payment, .. })) => {
+            let record = state.payments.get(*payment)?;
+            Some(Hint::AtMost(recover::kind(state, record).refundable(record)))
+        }
         (Refusal::PayoutExceedsBalance, Call::Payout(Payout { person, reason, .. })) => {
             let available = state.persons[state.find_person(*person)?].removable_balance(state.now);
             // An estate is paid out as a whole.
@@ -177,6 +186,8 @@ fn retaining_person(state: &State, caller: &Caller, call: &Call) -> Option<Perso
                 Candidate::find(state, caller, proposal.donor, proposal.donor_enrolment).is_err();
             state.find_person(if waits_for_donor { proposal.donor } else { proposal.beneficiary })
         }
+        Call::ReduceQuota(ReduceQuota { relation, .. })
+        | Call::RecallImport(RecallImport { relation, .. }) => Some(state.relations.get(*relation)?.donor),
         Call::UndoJoin(undoing) => state.find_person(undoing.person),
         _ => None,
     }

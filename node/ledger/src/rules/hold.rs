@@ -147,6 +147,9 @@ fn resolve_leg(state: &mut State, hold: &HoldRecord, leg: &HeldLeg, amount: Fen)
         quota.uncount_direct_use(freed, hold.at.month());
     }
     let unused = quota.unused;
+    if !to_quota {
+        state.add_reclaimable(leg.relation, freed);
+    }
 
     let area = state.account_area(donor);
     let donor = &mut state.persons[donor];

@@ -60,7 +60,8 @@ impl Verb for ImportRelation {
             state.persons[donor].why_not_insured(),
             state.as_beneficiary(&state.persons[beneficiary]).why_not_insured(),
         ])?;
-        ensure_none(&[why_suspended(state, donor), why_suspended(state, beneficiary)])?;
+        let is_own = state.suspensions(&state.persons[beneficiary]).person.is_some();
+        ensure_none(&[why_suspended(state, donor), why_suspended(state, beneficiary).filter(|_| is_own)])?;
         let candidate = |person| Candidate::known(state, person);
         check_kinship(state, &candidate(donor), &candidate(beneficiary), kinship)?;
         proposal.check_can_add(state, &candidate(donor), &candidate(beneficiary))?;

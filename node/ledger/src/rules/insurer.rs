@@ -6,7 +6,10 @@
 
 use super::{insures_now, release};
 use crate::command::{Caller, Enrolment, Insurance, InsuranceStatus};
+use crate::id::Area;
 use crate::level;
+use crate::limits::GAP_MONTHS;
+use crate::stamp::Stamp;
 use crate::state::{PersonNo, PersonRecord, State};
 use core::cmp::Ordering;
 
@@ -45,20 +48,30 @@ pub struct Present {
     pub status: InsuranceStatus,
     /// True if the person gives in a relation or a proposal.
     pub is_donor: bool,
+    /// True if a stop or arrears would not end the insurance now, because the person has relations.
+    pub bridges_gap: bool,
 }
 
 impl Present {
     /// The insurance that the ledger has.
     pub fn of(state: &State, person: PersonNo) -> Present {
         let PersonRecord { insurance, status, .. } = state.persons[person];
-        Present { insurance, status, is_donor: release::is_donor(state, person) }
+        let is_donor = release::is_donor(state, person);
+        let bridges_gap = match state.rule_level() {
+            level::GAPS_KEEP_RELATIONS.. => gap_end(state, person).is_some(),
+            _ => is_donor,
+        };
+        Present { insurance, status, is_donor, bridges_gap }
     }
 
-    /// True for a donor who keeps her employee insurance until she has the next one (rule `person-between-jobs`).
+    /// True for an employee whose insurance is stopped or in arrears.
+    pub fn is_in_gap(self) -> bool {
+        self.insurance == Insurance::Employee && is_gap(self.status)
+    }
+
+    /// True if she keeps that insurance for now (rule `person-between-jobs`).
     pub fn is_between_jobs(self) -> bool {
-        self.is_donor
-            && self.insurance == Insurance::Employee
-            && matches!(self.status, InsuranceStatus::Stopped | InsuranceStatus::Arrears)
+        self.bridges_gap && self.is_in_gap()
     }
 
     /// Compares an insurance of another area with this one. A greater one replaces it, and an equal one is a conflict.
@@ -72,6 +85,52 @@ impl Present {
             _ => order,
         }
     }
+}
+
+fn is_gap(status: InsuranceStatus) -> bool {
+    matches!(status, InsuranceStatus::Stopped | InsuranceStatus::Arrears)
+}
+
+fn has_relation(state: &State, person: PersonNo) -> bool {
+    !state.persons[person].donors.is_empty() || release::is_donor(state, person)
+}
+
+/// The moment until which an employee with a relation keeps her insurance through her gap, or through one that begins now.
+/// None if that has passed, and below `level::GAPS_KEEP_RELATIONS`.
+pub fn gap_end(state: &State, person: PersonNo) -> Option<Stamp> {
+    let record = &state.persons[person];
+    let activation = state.activation_of(level::GAPS_KEEP_RELATIONS)?;
+    let since = match (record.status, record.life().gap_since) {
+        (InsuranceStatus::Normal, _) => state.time(),
+        (status, since) => since.unwrap_or(if is_gap(status) { activation.at } else { state.time() }),
+    };
+    let end = since.plus_months(GAP_MONTHS);
+    (record.insurance == Insurance::Employee && state.time() < end && has_relation(state, person))
+        .then_some(end)
+}
+
+/// Notes when an employee's gap begins, before she gets a new status.
+pub(super) fn note_gap(state: &mut State, person: PersonNo, status: InsuranceStatus) {
+    let record = &state.persons[person];
+    if state.rule_level() < level::GAPS_KEEP_RELATIONS || record.insurance != Insurance::Employee {
+        return;
+    }
+    let running =
+        record.life().gap_since.filter(|_| ![record.status, status].contains(&InsuranceStatus::Normal));
+    let since = running.or((is_gap(status) && !is_gap(record.status)).then_some(state.now));
+    state.persons[person].change_life(|life| life.gap_since = since);
+}
+
+/// True if a job in this area would be a move: the person is stopped in another area of the province, which keeps her account
+/// in its book (rule `move-new-job`).
+pub(super) fn is_new_job_a_move(state: &State, person: PersonNo, area: Area) -> bool {
+    let record = &state.persons[person];
+    let offices = state.offices(person);
+    state.rule_level() >= level::NEW_JOB_IS_A_MOVE
+        && (record.insurance, record.status) == (Insurance::Employee, InsuranceStatus::Stopped)
+        && offices.account == offices.insurance
+        && offices.insurance.province() == area.province()
+        && state.is_outside(person)
 }
 
 /// True if the caller may register a death that one agency reports and the insurer does not.
@@ -168,8 +227,13 @@ pub(super) fn may_replace(state: &State, caller: &Caller, person: PersonNo, name
     let is_other_kind = named.insurance != record.insurance;
     let is_other_area = state.office_named(person, named.area) != state.offices(person).insurance;
     if is_other_area && state.rule_level() >= level::INSURANCE_ORDER {
+        let must_move =
+            named.insurance == Insurance::Employee && is_new_job_a_move(state, person, named.area);
+        if must_move && *caller != Caller::National && has_relation(state, person) {
+            return false;
+        }
         let mut present = Present::of(state, person);
-        present.is_donor &= super::is_agency(caller);
+        present.bridges_gap &= super::is_agency(caller);
         match present.weigh(Rank::of(named.insurance, InsuranceStatus::Normal)) {
             Ordering::Greater if matches!(caller, Caller::Province(_) | Caller::Person(_)) => return true,
             Ordering::Less if present.is_between_jobs() => return false,

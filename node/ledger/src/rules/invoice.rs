@@ -11,7 +11,6 @@ use crate::id::{Institution, Position, Reference};
 use crate::level;
 use crate::limits::{MAX_REFERENCES, MAX_REFUNDS_EXAMINED};
 use crate::state::{Issuer, Payee, PaymentNo, RefundNo, Spent, State};
-use core::iter::successors;
 
 /// Refuses a bill that is already paid, for which money is held, or which has revisions.
 pub(super) fn ensure_unpaid(state: &State, spend: &Spend) -> RuleResult<()> {
@@ -33,28 +32,52 @@ fn taken_by(state: &State, institution: Institution, invoice: Option<&Invoice>) 
 }
 
 /// The cancelled or recovered payment of a bill. A late retry must not pay that bill again (rule `reversal-cancellation`).
-pub(super) fn barred_by(
-    state: &State,
-    institution: Institution,
-    invoice: Option<&Invoice>,
-) -> Option<Position> {
+fn barred_by(state: &State, institution: Institution, invoice: Option<&Invoice>) -> Option<Position> {
     let payment = last_payments(state, institution, invoice)
         .find(|payment| state.payments[*payment].is_cancelled() || is_recovered(state, *payment))?;
     Some(state.payments.key(payment).0)
 }
 
-/// The last refunds and undoings of a payment, the newest first.
-pub(super) fn recent_refunds(state: &State, payment: PaymentNo) -> impl Iterator<Item = RefundNo> {
-    successors(state.payments[payment].last_refund, |refund| state.refunds[*refund].previous)
-        .take(MAX_REFUNDS_EXAMINED)
+/// True if no revision may raise a bill, whose last payment under the issuer's own code is `own`.
+pub(super) fn bars_revision(
+    state: &State,
+    institution: Institution,
+    invoice: &Invoice,
+    own: Option<PaymentNo>,
+) -> bool {
+    let deducts = |payment| Some(payment) == own && state.rule_level() >= level::RECOVERIES_ARE_DEDUCTED;
+    last_payments(state, institution, Some(invoice)).any(|payment| {
+        state.payments[payment].is_cancelled()
+            || if deducts(payment) {
+                has_unexamined_refunds(state, payment)
+            } else {
+                is_recovered(state, payment)
+            }
+    })
 }
 
-/// Refuses to cancel or raise a payment of which the agency has taken back any part (rule `correction-recovery`).
+fn has_unexamined_refunds(state: &State, payment: PaymentNo) -> bool {
+    state.refunds_of(payment).nth(MAX_REFUNDS_EXAMINED).is_some()
+}
+
+/// The last recovery of a payment that was not reversed.
+fn last_recovery(state: &State, payment: PaymentNo) -> Option<RefundNo> {
+    state.standing_refunds(payment).find(|refund| state.refunds[*refund].recovery.is_some())
+}
+
+/// Below `level::RECOVERIES_ARE_DEDUCTED`, refuses any change of a recovered payment (rule `earlier-unbounded`).
 pub(super) fn ensure_not_recovered(state: &State, payment: PaymentNo) -> RuleResult<()> {
-    let stands = |refund: RefundNo| state.refunds[refund].recovery.is_some() && !state.refunds[refund].undone;
-    let is_refused =
-        state.rule_level() >= level::RECOVERIES_STAND && recent_refunds(state, payment).any(stands);
-    ensure(!is_refused, Refusal::BillRecovered)
+    let is_barred = (level::RECOVERIES_STAND..level::RECOVERIES_ARE_DEDUCTED).contains(&state.rule_level());
+    ensure(!is_barred || last_recovery(state, payment).is_none(), Refusal::BillRecovered)
+}
+
+/// Refuses to undo a refund from before a recovery, which would be new aid (rule `correction-recovery`).
+pub(super) fn ensure_not_recovered_since(state: &State, refund: RefundNo) -> RuleResult<()> {
+    let payment = state.refunds[refund].payment;
+    ensure_not_recovered(state, payment)?;
+    let is_recovered =
+        state.rule_level() >= level::RECOVERIES_STAND && last_recovery(state, payment) > Some(refund);
+    ensure(!is_recovered, Refusal::BillRecovered)
 }
 
 /// True if another payment of the same bill was recovered (rule `correction-recovery`).
@@ -84,16 +107,14 @@ fn last_payments(
     })
 }
 
-/// True if the payee's agency has taken back any part of a payment, and has not reversed that.
+/// True if the payee's agency has taken back any part of a payment or of one that it has replaced, and has not reversed that.
 fn is_recovered(state: &State, payment: PaymentNo) -> bool {
     if state.rule_level() < level::BILLS_STAY_TAKEN {
         return false;
     }
-    let refunds = successors(state.payments[payment].last_refund, |refund| state.refunds[*refund].previous);
-    refunds.enumerate().any(|(examined, refund)| {
-        let record = &state.refunds[refund];
-        examined == MAX_REFUNDS_EXAMINED || record.recovery.is_some() && !record.undone
-    })
+    last_recovery(state, payment).is_some()
+        || has_unexamined_refunds(state, payment)
+        || state.revision_of(payment).is_some_and(|revision| revision.replaced.is_some())
 }
 
 /// The claims on a bill: open holds, and payments that are not refunded in full. Each code has one at most.

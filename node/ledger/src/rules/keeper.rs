@@ -63,4 +63,15 @@ impl Call {
             _ => false,
         }
     }
+
+    /// The rule level from which nodes take this request from systems only, and not from staff.
+    pub fn needs_system_from(&self, caller: &Caller) -> Option<u16> {
+        match self {
+            Call::ReviseBill(verb) if verb.premium.is_some() => Some(level::TARIFFS_BIND),
+            Call::MoveWithinProvince(verb) if *caller == Caller::Agency(verb.to) => {
+                Some(level::NEW_JOB_IS_A_MOVE)
+            }
+            _ => self.vouches_for_book().then_some(level::STAFF_DO_NOT_FUND),
+        }
+    }
 }

@@ -5,12 +5,12 @@ use super::{RuleResult, Verb, done, ensure};
 use crate::command::{Caller, Party};
 use crate::decision::{Event, Refusal};
 use crate::id::FileNumber;
-use crate::state::State;
+use crate::state::{State, Suspension};
 use serde::{Deserialize, Serialize};
 
 /// Lifts a suspension. The journal keeps the file number of the decision. One that was imposed from
 /// `level::SUSPENSION_BLOCKS_MONEY` on is lifted only by the caller who imposed it, or by the nation
-/// (rule `suspension-authority`).
+/// (rule `suspension-authority`). Whoever may lift both lifts that of a person before the stop of the account.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LiftSuspension {
     /// The person or institution.
@@ -29,20 +29,18 @@ impl Verb for LiftSuspension {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        let suspension = match self.party {
-            Party::Person(person) => {
-                state.find_person(person).and_then(|person| state.persons[person].suspended.as_deref())
-            }
+        let standing = match self.party {
+            Party::Person(person) => state.find_person(person).map_or([None; 2], |person| {
+                let suspensions = state.suspensions(&state.persons[person]);
+                [suspensions.person, suspensions.account]
+            }),
             Party::Institution(code) => {
-                state.institutions.get(code).and_then(|record| record.suspended.as_ref())
+                [state.institutions.get(code).and_then(|record| record.suspended), None]
             }
         };
-        match suspension.and_then(|suspension| suspension.by) {
-            Some(Caller::Agency(area)) => {
-                *caller == Caller::National || super::insures_now(state, caller, area)
-            }
-            Some(by) => *caller == by || *caller == Caller::National,
-            None => supervises(state, caller, &self.party),
+        match standing {
+            [None, None] => supervises(state, caller, &self.party),
+            _ => standing.iter().flatten().any(|suspension| self.may_lift(state, caller, suspension)),
         }
     }
 
@@ -50,15 +48,21 @@ impl Verb for LiftSuspension {
         self.file.level()
     }
 
-    fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
+    fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
         let party = self.party;
+        let mut account = None;
         match party {
             Party::Person(person) => {
                 let person = state.require_person(person)?;
-                ensure(state.persons[person].suspended.is_some(), Refusal::NotSuspended)?;
+                let mut suspensions = state.suspensions(&state.persons[person]);
+                if suspensions.person.take_if(|suspension| self.may_lift(state, caller, suspension)).is_none()
+                {
+                    ensure(suspensions.account.take().is_some(), Refusal::NotSuspended)?;
+                    account = Some(state.account_area(person));
+                }
 
                 // From here on the lifting must succeed.
-                state.persons[person].suspended = None;
+                state.persons[person].set_suspensions(suspensions);
             }
             Party::Institution(institution) => {
                 let institution = state.institutions.find(institution).ok_or(Refusal::InstitutionUnknown)?;
@@ -68,6 +72,18 @@ impl Verb for LiftSuspension {
                 state.institutions[institution].suspended = None;
             }
         }
-        done(Event::SuspensionLifted { party })
+        done(Event::SuspensionLifted { party, account })
+    }
+}
+
+impl LiftSuspension {
+    fn may_lift(&self, state: &State, caller: &Caller, suspension: &Suspension) -> bool {
+        match suspension.by {
+            Some(Caller::Agency(area)) => {
+                *caller == Caller::National || super::insures_now(state, caller, area)
+            }
+            Some(by) => *caller == by || *caller == Caller::National,
+            None => supervises(state, caller, &self.party),
+        }
     }
 }

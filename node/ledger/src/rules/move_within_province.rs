@@ -2,7 +2,7 @@
 //! `move-within-province`).
 
 use super::hold::{ensure_no_open_hold, release_expired};
-use super::{RuleResult, Verb, delayed_return, ensure, ensure_none, is_agency, is_insurer_of};
+use super::{RuleResult, Verb, delayed_return, ensure, ensure_none, insurer, is_agency, is_insurer_of};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::{Area, Person};
@@ -10,7 +10,7 @@ use crate::state::State;
 use serde::{Deserialize, Serialize};
 
 /// Moves an insurance to another area of the same province. The account moves too, if it was in the
-/// old area. Relations and quotas stay.
+/// old area. Relations and quotas stay. The old area sends it, or the area of a new job (rule `move-new-job`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MoveWithinProvince {
     /// The person.
@@ -25,7 +25,9 @@ impl Verb for MoveWithinProvince {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
+        let is_new_job = |person| insurer::is_new_job_a_move(state, person, self.to);
         is_insurer_of(state, caller, self.person)
+            || *caller == Caller::Agency(self.to) && state.find_person(self.person).is_some_and(is_new_job)
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {

@@ -143,7 +143,7 @@ fn require_patient(state: &State, person: Person, treated: Option<Day>) -> RuleR
     let was_insured = death.before != InsuranceStatus::Terminated;
     ensure(was_treated_alive && state.now.day() <= last_day && was_insured, refusal)?;
     ensure(record.wallet_active, Refusal::WalletInactive)?;
-    ensure(record.suspended.is_none(), Refusal::PersonSuspended)?;
+    ensure(state.suspensions(record).person.is_none(), Refusal::PersonSuspended)?;
     Ok(person)
 }
 
@@ -192,13 +192,13 @@ pub(crate) fn plan(state: &State, bill: &Bill) -> RuleResult<Plan> {
 
 /// The beneficiary's own account as a source of money for a bill.
 #[derive(Default)]
-struct OwnAccount {
-    spendable: Fen,
+pub(super) struct OwnAccount {
+    pub spendable: Fen,
     /// The reason for which it pays nothing, although the bill asks for it.
     skipped: Option<Refusal>,
 }
 
-fn own_account(state: &State, bill: &Bill) -> OwnAccount {
+pub(super) fn own_account(state: &State, bill: &Bill) -> OwnAccount {
     let beneficiary = &state.persons[bill.beneficiary];
     if beneficiary.account.is_none() || !bill.use_own_account {
         return OwnAccount::default();
@@ -208,6 +208,10 @@ fn own_account(state: &State, bill: &Bill) -> OwnAccount {
     }
     if beneficiary.transfer.is_some() {
         return OwnAccount { spendable: Fen::ZERO, skipped: Some(Refusal::CaseOpen) };
+    }
+    // The patient's own suspension has refused the bill, so this is the keeper's stop.
+    if beneficiary.is_suspended() {
+        return OwnAccount { spendable: Fen::ZERO, skipped: Some(Refusal::PersonSuspended) };
     }
     if !beneficiary.can_use_own_account() {
         let is_named = state.rule_level() >= level::SHORTFALL_REASONS;

@@ -64,7 +64,7 @@ impl Verb for PayPremium {
         ensure(bill.only_relation.is_none() || !plan.parts.is_empty(), Refusal::NotCovered)?;
 
         // From here on the payment must succeed.
-        state.premiums.set((bill.beneficiary, self.premium, self.year), state.payments.next_number());
+        state.add_premium((bill.beneficiary, self.premium, self.year), state.payments.next_number());
         done(pay::pay(state, bill, plan))
     }
 }
@@ -93,6 +93,9 @@ impl PayPremium {
         ensure(is_open, Refusal::PremiumYearNotOpen)?;
         let tariff = tariff(state, area, premium, year);
         ensure(tariff != Tariff::NotOffered, Refusal::PremiumNotOffered)?;
+        // Nobody checks the amount in the app, or collects cash there (rule `premium-app`).
+        let is_from_app = matches!(caller, Caller::Person(_)) && state.rule_level() >= level::TARIFFS_BIND;
+        ensure(!is_from_app || tariff != Tariff::AnyAmount, Refusal::TariffMissing)?;
         ensure(state.premium_paid(beneficiary, premium, year).is_none(), Refusal::PremiumPaid)?;
         if let Tariff::Exactly(price) = tariff {
             ensure(amount == price, Refusal::PremiumDiffers)?;
@@ -104,8 +107,8 @@ impl PayPremium {
             Refusal::InsuranceProvisional,
         )?;
         let only_relation = self.relation_of(state, caller);
-        // Nobody collects cash in the app.
-        let must_cover = only_relation.is_some() && state.rule_level() >= level::DONOR_PAYS_WHOLE_PREMIUM;
+        let must_cover =
+            is_from_app || only_relation.is_some() && state.rule_level() >= level::DONOR_PAYS_WHOLE_PREMIUM;
         Ok(Bill {
             beneficiary,
             payee: Payee::Premium(premium, year),

@@ -171,6 +171,7 @@ impl ProposeRelation {
             }),
             counter: None,
             end: None,
+            reclaimable: None,
         };
 
         let relation = state.relations.add(id, record);

@@ -72,6 +72,7 @@ pub(super) fn expire(state: &mut State, relation: RelationNo, events: &mut Event
     let donor = record.donor;
     let expires = record.expires;
     state.persons[donor].account_mut().unfreeze(returned);
+    state.add_reclaimable(relation, returned);
     retention::follow_release(state, relation, returned);
     if let Some(at) = expires {
         state.quotas_by_expiry.remove((at, relation));

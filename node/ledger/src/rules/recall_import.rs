@@ -47,6 +47,7 @@ impl Verb for RecallImport {
             Refusal::RelationNotActive,
         )?;
         ensure(!amount.is_zero() && amount <= max_recall(state, record), Refusal::CorrectionTooLarge)?;
+        retention::ensure_may_take_back(state, relation, amount)?;
 
         // From here on it must succeed.
         state.relations[relation].recall(amount);
@@ -54,7 +55,7 @@ impl Verb for RecallImport {
         account.unfreeze(amount);
         let available = account.available;
         if !is_unfrozen(state, &state.persons[donor]) {
-            retention::follow_release(state, relation, amount);
+            retention::follow_reduction(state, relation, amount);
         }
         let unused = state.relations[relation].unused;
         let reduced = Event::QuotaReduced { relation: id, amount, unused, available };

@@ -1,13 +1,13 @@
 //! The payee's agency takes a payment back (追回).
 
-use super::refunding::{Receiver, RefundWindow, refund_to};
+use super::refunding::{RefundKind, RefundWindow, refund_as};
 use super::{RuleResult, Verb, ensure, insures_now, is_agency, retention};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::{FileNumber, PaymentId};
 use crate::level;
 use crate::money::Fen;
-use crate::state::{Payee, Recovery, State};
+use crate::state::{Payee, PaymentRecord, Recovery, State};
 use alloc::boxed::Box;
 use serde::{Deserialize, Serialize};
 
@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 pub struct Recover {
     /// The payment.
     pub payment: PaymentId,
-    /// The amount of the personal share. None refunds all that is left.
+    /// The amount. None takes all that is left.
     pub amount: Option<Fen>,
     /// The case number.
     pub file: FileNumber,
@@ -45,14 +45,20 @@ impl Verb for Recover {
         ensure(amount != Some(Fen::ZERO), Refusal::AmountZero)?;
         let payment = state.payments.find(id).ok_or(Refusal::PaymentUnknown)?;
         let refund = state.refunds.next_number();
-        // From the quota, whoever has misused the money could spend it again.
-        let receiver = match state.payments[payment].payee {
-            Payee::Institution(..) if state.rule_level() >= level::RECOVERIES_STAND => Receiver::Balance,
-            _ => Receiver::Quota,
-        };
-        let refunded = refund_to(state, payment, amount, RefundWindow::Ignored, receiver)?;
+        let kind = kind(state, &state.payments[payment]);
+        let refunded = refund_as(state, payment, amount, RefundWindow::Ignored, kind)?;
         retention::begin_for_request(state);
         state.refunds[refund].recovery = Some(Box::new(Recovery { by: *caller, file }));
         Ok([refunded, Event::Recovered { payment: id, file }].into_iter().collect())
+    }
+}
+
+/// Money from an institution does not return to the quota, where whoever has misused it could spend it again. The
+/// recovery of a premium is its insurer's refund.
+pub(super) fn kind(state: &State, record: &PaymentRecord) -> RefundKind {
+    match (record.payee, state.rule_level()) {
+        (Payee::Institution(..), level::RECOVERIES_ARE_DEDUCTED..) => RefundKind::Recovery,
+        (Payee::Institution(..), level::RECOVERIES_STAND..) => RefundKind::RecoveryWithCash,
+        _ => RefundKind::Ordinary,
     }
 }

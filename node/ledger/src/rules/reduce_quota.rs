@@ -41,6 +41,7 @@ impl Verb for ReduceQuota {
         ensure(is_usable, Refusal::RelationNotActive)?;
         ensure(!state.policy.quotas_are_final, Refusal::QuotaFinal)?;
         ensure(amount <= record.unused, Refusal::QuotaExceeded)?;
+        retention::ensure_may_take_back(state, relation, amount)?;
 
         // From here on the reduction must succeed.
         let record = &mut state.relations[relation];
@@ -49,7 +50,7 @@ impl Verb for ReduceQuota {
         let account = state.persons[donor].account_mut();
         account.unfreeze(amount);
         let available = account.available;
-        retention::follow_release(state, relation, amount);
+        retention::follow_reduction(state, relation, amount);
         done(Event::QuotaReduced { relation: self.relation, amount, unused, available })
     }
 }

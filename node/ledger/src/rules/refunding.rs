@@ -34,43 +34,61 @@ pub(super) fn refund_payment(
     amount: Option<Fen>,
     window: RefundWindow,
 ) -> RuleResult<Event> {
-    refund_to(state, payment, amount, window, Receiver::Quota)
+    refund_as(state, payment, amount, window, RefundKind::Ordinary)
 }
 
-/// Where a donor's part of a refund goes.
+/// What a refund takes, and where a donor's part goes.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Receiver {
-    /// The quota, if it can take the money.
-    Quota,
-    Balance,
+pub(super) enum RefundKind {
+    /// Cash first. A donor's part goes to the quota, if that can take it.
+    Ordinary,
+    /// Only money of accounts, which goes to their balances (rule `correction-recovery`).
+    Recovery,
+    /// The same below `level::RECOVERIES_ARE_DEDUCTED`, which takes cash first.
+    RecoveryWithCash,
+}
+
+impl RefundKind {
+    /// The cash of a payment that such a refund can take.
+    fn cash(self, record: &PaymentRecord) -> Fen {
+        if self == RefundKind::Recovery { Fen::ZERO } else { record.unrefunded_cash() }
+    }
+
+    /// The most that such a refund can take.
+    pub(super) fn refundable(self, record: &PaymentRecord) -> Fen {
+        let of_accounts = record.unrefunded().checked_sub(record.unrefunded_cash());
+        of_accounts
+            .and_then(|money| money.checked_add(self.cash(record)))
+            .expect("cash is a part of the share")
+    }
 }
 
 /// Refunds like [`refund_payment`].
-pub(super) fn refund_to(
+pub(super) fn refund_as(
     state: &mut State,
     payment: PaymentNo,
     amount: Option<Fen>,
     window: RefundWindow,
-    receiver: Receiver,
+    kind: RefundKind,
 ) -> RuleResult<Event> {
     let record = &state.payments[payment];
     let days = u64::from(state.policy.refund_days);
     let is_too_late = days > 0 && state.now > record.at.plus_ms(days * DAY_MS);
     ensure(window == RefundWindow::Ignored || !is_too_late, Refusal::RefundTooLate)?;
-    let unrefunded = record.unrefunded();
+    let unrefunded = kind.refundable(record);
     let amount = amount.unwrap_or(unrefunded);
     ensure(!amount.is_zero() && amount <= unrefunded, Refusal::RefundExceedsPayment)?;
     let late = state.now >= record.at.plus_years(1);
 
     // From here on the refund must succeed.
-    let split = split(record, amount);
+    let split = split(record, amount, kind);
     let record = record.clone();
 
     // Return the money, and correct the obligations between areas.
     let mut legs = Vec::with_capacity(split.legs.len());
     for &LegShare { index, amount } in &split.legs {
         let leg = &record.legs[index];
-        let to = refund_leg(state, &record, leg, amount, receiver);
+        let to = refund_leg(state, &record, leg, amount, kind);
         post_refund(state, &record, leg.area, amount, to);
         legs.push(RefundPart { place: index as u16, amount, to }); // a payment has at most 256 legs
     }
@@ -97,7 +115,7 @@ pub(super) fn refund_to(
         && record.unrefunded().is_zero()
     {
         // The premium can be paid again (rule `premium-once`).
-        state.premiums.remove((record.beneficiary, premium, year));
+        state.remove_premium((record.beneficiary, premium, year), payment);
     }
     if !legs.is_empty() {
         tally::count_refund(state, &record, &legs);
@@ -167,7 +185,7 @@ struct LegShare {
 }
 
 /// Divides a refund among the parts of a payment, in the reverse order of deduction.
-fn split(record: &PaymentRecord, amount: Fen) -> Split {
+fn split(record: &PaymentRecord, amount: Fen, kind: RefundKind) -> Split {
     let mut remaining = amount;
     let mut take_from = |paid: Fen, refunded: Fen| {
         let part = remaining.min(paid.checked_sub(refunded).expect("no more given back than was paid"));
@@ -175,7 +193,7 @@ fn split(record: &PaymentRecord, amount: Fen) -> Split {
         part
     };
 
-    let cash = take_from(record.cash, record.cash_refunded);
+    let cash = take_from(kind.cash(record), Fen::ZERO);
     let mut own = Fen::ZERO;
     if !record.own_first {
         own = take_from(record.own.amount, record.own.refunded);
@@ -212,10 +230,11 @@ fn refund_leg(
     record: &PaymentRecord,
     leg: &Leg,
     amount: Fen,
-    receiver: Receiver,
+    kind: RefundKind,
 ) -> Destination {
     let donor = state.relations[leg.relation].donor;
-    if receiver == Receiver::Balance || !quota_takes(state, leg.relation, amount) {
+    if kind != RefundKind::Ordinary || !quota_takes(state, leg.relation, amount) {
+        state.add_reclaimable(leg.relation, amount);
         state.relations[leg.relation].uncount_direct_use(amount, record.authorised.month());
         return refund_to_account(state, record.usage, leg.area, donor, amount);
     }

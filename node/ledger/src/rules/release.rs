@@ -74,6 +74,7 @@ pub(super) fn end_relation(
     let record = &mut state.relations[relation];
     record.state = RelationState::Released { cause };
     let unused = record.release_unused();
+    state.add_reclaimable(relation, unused);
     // Retained money is never delayed, because an undoing must find it.
     let retained = retention::follow_release(state, relation, unused);
     let at_once = if is_delayed { retained } else { unused };
@@ -93,7 +94,10 @@ pub(super) fn end_relation(
     }
 
     let id = state.relations.key(relation);
-    events.push(Event::RelationReleased { relation: id, returned, cause });
+    let retained = retention::still_frozen(state, relation, retained);
+    let frozen = retained.as_ref().map_or(Fen::ZERO, |retained| retained.amount);
+    let returned = returned.checked_sub(frozen).expect("retained money returns to the account at once");
+    events.push(Event::RelationReleased { relation: id, returned, cause, retained });
     if !delayed.is_zero() {
         let returns = delay_return(state, donor, delayed);
         events.push(Event::ReturnDelayed { relation: id, amount: delayed, returns });

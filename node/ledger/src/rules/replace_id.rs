@@ -101,7 +101,7 @@ impl ReplaceId {
             both.map(|record| record.account.map_or(Fen::ZERO, |account| account.credited));
         ensure(credited.checked_add(other_credited).is_some(), Refusal::AmountOverflow)?;
         // The suspension would end with its record.
-        ensure(state.persons[join.absorbed].suspended.is_none(), Refusal::PersonSuspended)?;
+        ensure(!state.persons[join.absorbed].is_suspended(), Refusal::PersonSuspended)?;
         Ok(join)
     }
 }

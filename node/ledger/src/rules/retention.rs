@@ -5,7 +5,7 @@
 //! `undo_refund` end them. Whatever returns unused quota to its donor calls [`follow_release`].
 
 use super::{RuleResult, ensure};
-use crate::decision::{Event, Events, Refusal};
+use crate::decision::{Event, Events, Refusal, Retained};
 use crate::id::RefundId;
 use crate::level;
 use crate::limits::{MAX_RETENTION_MS, MAX_RETENTIONS, RETENTIONS_PER_TICK};
@@ -15,6 +15,7 @@ use crate::state::{
     Destination, PaymentNo, PersonNo, RecordNo, RefundNo, RefundPart, RelationNo, Retention, State,
     is_cut_short,
 };
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 /// Retains the refund of this transaction for as long as its request can be reversed. Only a province's own book
@@ -121,6 +122,32 @@ pub(super) fn follow_release(state: &mut State, relation: RelationNo, released: 
         }
     });
     moved
+}
+
+/// The part of a released quota that a province's book must keep frozen, given the `amount` that is retained.
+pub(super) fn still_frozen(state: &State, relation: RelationNo, amount: Fen) -> Option<Box<Retained>> {
+    let donor = state.relations[relation].donor;
+    if state.rule_level() < level::RELEASE_NAMES_RETAINED || amount.is_zero() || !state.is_outside(donor) {
+        return None;
+    }
+    let retentions = state.persons[donor].retentions(state.now);
+    let own = retentions
+        .filter(|retention| retention.relation == Some(relation) && !retention.in_account.is_zero());
+    Some(Box::new(Retained { amount, until: own.map(|retention| retention.until).max()? }))
+}
+
+/// Refuses to take back quota that a cancellation without an answer may need again (rule `retention-unanswered`).
+pub(super) fn ensure_may_take_back(state: &State, relation: RelationNo, amount: Fen) -> RuleResult<()> {
+    let is_free =
+        state.rule_level() < level::QUOTA_BOUNDS_UNDOING || amount <= state.quota_for(relation, None);
+    ensure(is_free, Refusal::MoneyRetained)
+}
+
+/// Follows quota that was taken back. No undoing can reach it any more, so only earlier rules retain it.
+pub(super) fn follow_reduction(state: &mut State, relation: RelationNo, amount: Fen) {
+    if state.rule_level() < level::QUOTA_BOUNDS_UNDOING {
+        follow_release(state, relation, amount);
+    }
 }
 
 /// Ends the retentions of a refund, because its undoing takes the money.

@@ -3,7 +3,7 @@
 use super::hold::resolve;
 use super::refund::ensure_insured_may_refund;
 use super::refunding::{RefundWindow, refund_payment};
-use super::undo_refund::undo_refund;
+use super::undo_refund::{Undoing, undo_refund};
 use super::{RuleResult, Verb, done, ensure, invoice, retention};
 use crate::command::Caller;
 use crate::decision::{Event, Events, Original, Outcome, Refusal};
@@ -56,12 +56,12 @@ impl Verb for Reverse {
                 Reversible::Refunded(refund) => {
                     let refund = state.refunds.find(refund).expect("refunds are never deleted");
                     if matches!(caller, Caller::Institution(_)) && !state.refunds[refund].undone {
-                        invoice::ensure_not_recovered(state, state.refunds[refund].payment)?;
+                        invoice::ensure_not_recovered_since(state, refund)?;
                     }
                     let undone = if state.payments[state.refunds[refund].payment].is_cancelled() {
                         Events::new()
                     } else {
-                        undo_refund(state, caller, refund)?
+                        undo_refund(state, caller, refund, Undoing::Reversal)?
                     };
                     // Nothing is undone if the payment was reversed or cancelled. Then its refund stays.
                     refund_stays = undone.is_empty();

@@ -4,15 +4,16 @@
 //! one payment at most that is not refunded in full.
 
 use super::pay::{self, Bill};
+use super::premium_bill::PremiumClaim;
 use super::refunding::{RefundWindow, refund_payment};
-use super::undo_refund::undo_refund;
+use super::undo_refund::{Undoing, undo_refund};
 use super::{RuleResult, Verb, done, ensure, invoice, pay_premium, retention};
 use crate::command::{Caller, Credential, CredentialKind, InstitutionKind, Invoice, Premium, Spend};
 use crate::decision::{Event, Events, Refusal};
-use crate::id::{Area, Institution, MedType, Person, Reference};
+use crate::id::{Institution, MedType, Person, Reference};
 use crate::level;
 use crate::money::Fen;
-use crate::state::{Issuer, Payee, PaymentNo, RefundNo, RevisionRecord, State};
+use crate::state::{BillAid, Issuer, Payee, PaymentNo, RefundNo, RevisionRecord, State};
 use alloc::boxed::Box;
 use serde::{Deserialize, Serialize};
 
@@ -25,7 +26,7 @@ pub struct ReviseBill {
     pub revision: u32,
     /// The patient, or the insured person.
     pub beneficiary: Person,
-    /// The most that relatives should pay. Zero undoes the bill.
+    /// The most aid, before recoveries. Zero undoes the bill.
     pub amount: Fen,
     /// True if they must pay exactly that.
     pub exact: bool,
@@ -55,31 +56,35 @@ impl Verb for ReviseBill {
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
         let &ReviseBill { bill, revision, amount, .. } = self;
         let issuer = self.issuer(caller).ok_or(Refusal::NotPermitted)?;
-        let last = state.payment_of_bill(issuer, bill);
-        let standing = aid_of(state, last);
-        self.ensure_same_bill(state, caller, last)?;
-        if let Some(known) = state.revisions.get((issuer, bill)).filter(|known| known.revision >= revision) {
-            if let Some(last) = last.filter(|_| self.premium.is_none()) {
-                // Its sender would book the smaller aid, and finance would deduct the recovery once more.
+        let standing = state.bill_aid(issuer, bill);
+        let known = state.revisions.get((issuer, bill)).copied();
+        self.ensure_same_bill(state, caller, standing.last)?;
+        if let Some(known) = known.filter(|known| known.revision >= revision) {
+            if let Some(last) = standing.last.filter(|_| self.premium.is_none()) {
                 invoice::ensure_not_recovered(state, last)?;
             }
-            let is_repeated = amount == standing || amount == known.amount && !self.exact;
+            let is_repeated = amount == standing.stated || amount == known.amount && !self.exact;
             ensure(known.revision > revision || is_repeated, Refusal::BillDiffers)?;
-            return done(Event::BillRevised { revision: known.revision, aid: standing });
+            return done(revised(known.revision, standing));
         }
-        self.ensure_changeable(state, issuer, last)?;
+        self.ensure_changeable(state, issuer, standing)?;
 
         // Each of these may refuse, but only before its first change.
         let next_payment = state.payments.next_number();
-        let mut events = match last {
-            _ if amount > standing => self.raise(state, caller, last)?,
-            Some(last) => self.lower(state, last)?,
+        let net = standing.net_of(amount);
+        let mut events = match standing.last {
+            last if net > standing.net => self.raise(state, caller, last, net)?,
+            Some(last) => lower(state, last, net)?,
             None => Events::new(),
         };
 
-        let payment = if state.payments.next_number() == next_payment { last } else { Some(next_payment) };
-        *state.revisions.get_or_default((issuer, bill)) = RevisionRecord { revision, amount, payment };
-        events.push(Event::BillRevised { revision, aid: aid_of(state, payment) });
+        let (payment, replaced) = match state.payments.next_number() == next_payment {
+            true => (standing.last, known.and_then(|known| known.replaced)),
+            false => (Some(next_payment), standing.recoveries),
+        };
+        *state.revisions.get_or_default((issuer, bill)) =
+            RevisionRecord { revision, amount, payment, replaced };
+        events.push(revised(revision, state.bill_aid(issuer, bill)));
         Ok(events)
     }
 }
@@ -121,41 +126,34 @@ impl ReviseBill {
         )
     }
 
-    /// Refuses a bill that was recovered, or that other transaction types have in hand.
-    fn ensure_changeable(&self, state: &State, issuer: Issuer, last: Option<PaymentNo>) -> RuleResult<()> {
-        let is_raised = self.amount > aid_of(state, last);
-        // An insurer may follow its own refund.
+    /// Refuses new aid for a bill that was recovered, and a bill that other transaction types have in hand.
+    fn ensure_changeable(&self, state: &State, issuer: Issuer, standing: BillAid) -> RuleResult<()> {
+        let BillAid { last, net, recoveries, .. } = standing;
+        let is_raised = standing.net_of(self.amount) > net;
         if let Some(last) = last.filter(|_| is_raised || self.premium.is_none()) {
             invoice::ensure_not_recovered(state, last)?;
         }
+        let is_new_aid = recoveries.is_some_and(|recoveries| self.amount > recoveries.ceiling);
+        ensure(!is_new_aid || !self.exact && self.premium.is_none(), Refusal::BillRecovered)?;
         let Issuer::Institution(institution) = issuer else { return Ok(()) };
         let invoice = self.invoice();
         let own = last.map(|last| state.payments.key(last).0);
         let is_claimed = invoice::claims(state, institution, Some(&invoice)).any(|claim| Some(claim) != own);
-        let is_barred = is_raised && invoice::barred_by(state, institution, Some(&invoice)).is_some();
+        let is_barred = is_raised && invoice::bars_revision(state, institution, &invoice, last);
         let is_busy = last
             .map(|last| &state.payments[last])
             .is_some_and(|paid| paid.own.refunded < paid.own.amount || paid.awaits_platform());
         ensure(!is_claimed && !is_barred && !is_busy, Refusal::BillPaid)
     }
 
-    /// Refunds the aid above the amount. The payment's cash goes with it, because a refund takes that first.
-    fn lower(&self, state: &mut State, last: PaymentNo) -> RuleResult {
-        let paid = &state.payments[last];
-        if paid.standing_aid() == self.amount {
-            return Ok(Events::new());
-        }
-        let excess = paid.unrefunded().checked_sub(self.amount).expect("the aid is above the amount");
-        let refunded = refund_payment(state, last, Some(excess), RefundWindow::Enforced)?;
-        retention::begin_for_cancellation(state);
-        done(refunded)
-    }
-
-    /// Undoes the last refund if that gives the amount, because its money is retained even after a relation has ended.
-    /// Otherwise, a new payment replaces the last one.
-    fn raise(&self, state: &mut State, caller: &Caller, last: Option<PaymentNo>) -> RuleResult {
-        if let Some(refund) = last.and_then(|last| self.fitting_refund(state, last))
-            && let Ok(undone) = undo_refund(state, caller, refund)
+    /// Lets the donors pay `net`. Undoes the last refund if that gives the amount, because its money is retained even after a
+    /// relation has ended. Otherwise, a new payment replaces the last one.
+    fn raise(&self, state: &mut State, caller: &Caller, last: Option<PaymentNo>, net: Fen) -> RuleResult {
+        let is_within_tariff =
+            || self.premium_claim(state, caller).is_none_or(|claim| claim.check(state).is_ok());
+        if let Some(refund) = last.and_then(|last| fitting_refund(state, last, net))
+            && (state.rule_level() < level::TARIFFS_BIND || is_within_tariff())
+            && let Ok(undone) = undo_refund(state, caller, refund, Undoing::Revision)
         {
             return Ok(undone);
         }
@@ -164,7 +162,7 @@ impl ReviseBill {
         let plan = pay::plan(state, &bill)?;
         let mut events = Events::new();
         if let Some(replaced) = bill.replaces {
-            let aid = self.amount.checked_sub(plan.cash).expect("cash is a part of the amount");
+            let aid = net.checked_sub(plan.cash).expect("cash is a part of the amount");
             if aid <= state.payments[replaced].standing_aid() {
                 return Ok(events);
             }
@@ -173,43 +171,43 @@ impl ReviseBill {
 
         // From here on it must succeed.
         if let Payee::Premium(premium, year) = bill.payee {
-            state.premiums.set((bill.beneficiary, premium, year), state.payments.next_number());
+            state.add_premium((bill.beneficiary, premium, year), state.payments.next_number());
         }
         events.push(pay::pay(state, bill, plan));
         Ok(events)
     }
 
-    /// The last refund in force, if undoing it brings the aid to the amount.
-    fn fitting_refund(&self, state: &State, last: PaymentNo) -> Option<RefundNo> {
-        let paid = &state.payments[last];
-        let is_in_force =
-            |refund: &RefundNo| state.refunds[*refund].undoes.is_none() && !state.refunds[*refund].undone;
-        let refund = invoice::recent_refunds(state, last).find(is_in_force)?;
-        let record = &state.refunds[refund];
-        let aid =
-            record.legs.iter().try_fold(paid.standing_aid(), |aid, part| aid.checked_add(part.amount))?;
-        (aid == self.amount && record.own.is_none() && !paid.reversed).then_some(refund)
-    }
-
-    /// Checks that the amount can be paid anew, and returns its bill.
+    /// Checks that the amount, less recoveries, can be paid anew, and returns its bill.
     pub(super) fn new_bill(&self, state: &State, caller: &Caller) -> RuleResult<Bill> {
-        let last = self.issuer(caller).and_then(|issuer| state.payment_of_bill(issuer, self.bill));
-        let replaces = last.filter(|last| !state.payments[*last].unrefunded().is_zero());
-        match (*caller, self.premium) {
-            (Caller::Institution(institution), _) => self.personal_share(state, institution, replaces),
-            (Caller::Agency(area), Some(premium)) => {
-                self.premium_bill(state, state.effective_area(area), premium, replaces)
-            }
-            _ => Err(Refusal::NotPermitted),
-        }
+        let standing = state.bill_aid(self.issuer(caller).ok_or(Refusal::NotPermitted)?, self.bill);
+        let replaces = standing.last.filter(|last| !state.payments[*last].unrefunded().is_zero());
+        let bill = match *caller {
+            Caller::Institution(institution) => self.personal_share(state, institution)?,
+            _ => self.premium_bill(state, caller)?,
+        };
+        Ok(Bill {
+            amount: standing.net_of(self.amount),
+            invoice: Some(Box::new(self.invoice())),
+            replaces,
+            ..bill
+        })
     }
 
-    fn personal_share(
-        &self,
-        state: &State,
-        institution: Institution,
-        replaces: Option<PaymentNo>,
-    ) -> RuleResult<Bill> {
+    /// What an insurer asks for. None for a personal share, and for an unknown person.
+    pub(super) fn premium_claim(&self, state: &State, caller: &Caller) -> Option<PremiumClaim> {
+        let (&Caller::Agency(area), Some(premium)) = (caller, self.premium) else { return None };
+        let standing = state.bill_aid(self.issuer(caller)?, self.bill);
+        Some(PremiumClaim {
+            person: state.find_person(self.beneficiary)?,
+            area: state.effective_area(area),
+            premium,
+            year: self.year,
+            amount: standing.net_of(self.amount),
+            last: standing.last,
+        })
+    }
+
+    fn personal_share(&self, state: &State, institution: Institution) -> RuleResult<Bill> {
         let usual = match state.institutions.get(institution).map(|record| record.kind) {
             Some(InstitutionKind::Pharmacy) => MedType::PHARMACY,
             _ => MedType::OUTPATIENT,
@@ -226,41 +224,61 @@ impl ReviseBill {
             // The number of the bill is checked already.
             invoice: None,
         };
-        Ok(Bill { invoice: Some(Box::new(self.invoice())), replaces, ..pay::check_spend(state, &spend)? })
+        pay::check_spend(state, &spend)
     }
 
-    /// The insurer knows the year and the amount, so no tariff applies. It also knows the area better than a binding did.
-    fn premium_bill(
-        &self,
-        state: &State,
-        area: Area,
-        premium: Premium,
-        replaces: Option<PaymentNo>,
-    ) -> RuleResult<Bill> {
+    /// The insurer knows the area better than a binding did.
+    fn premium_bill(&self, state: &State, caller: &Caller) -> RuleResult<Bill> {
         let beneficiary = pay::require_spender(state, self.beneficiary)?;
+        let claim = self.premium_claim(state, caller).ok_or(Refusal::NotPermitted)?;
+        let PremiumClaim { area, premium, year, amount, .. } = claim;
         let person = &state.persons[beneficiary];
         let usage = pay_premium::usage(premium, person.insurance)?;
         let home = state.home_area(beneficiary);
         let insures = home == area || person.is_provisional() && home.province() == area.province();
         ensure(insures, Refusal::PremiumNotEligible)?;
-        let paid = state.premium_paid(beneficiary, premium, self.year);
-        ensure(paid.is_none() || paid == replaces, Refusal::PremiumPaid)?;
+        claim.check(state)?;
         Ok(Bill {
             beneficiary,
-            payee: Payee::Premium(premium, self.year),
+            payee: Payee::Premium(premium, year),
             area,
             usage,
-            amount: self.amount,
+            amount,
             use_own_account: false,
             only_relation: None,
             all_or_nothing: true,
             quota_first: false,
-            invoice: Some(Box::new(self.invoice())),
-            replaces,
+            invoice: None,
+            replaces: None,
         })
     }
 }
 
-fn aid_of(state: &State, payment: Option<PaymentNo>) -> Fen {
-    payment.map_or(Fen::ZERO, |payment| state.payments[payment].standing_aid())
+/// Refunds the aid above `net`. The payment's cash goes with it, because a refund takes that first.
+fn lower(state: &mut State, last: PaymentNo, net: Fen) -> RuleResult {
+    let paid = &state.payments[last];
+    if paid.standing_aid() == net {
+        return Ok(Events::new());
+    }
+    let excess = paid.unrefunded().checked_sub(net).expect("the aid is above the amount");
+    let refunded = refund_payment(state, last, Some(excess), RefundWindow::Enforced)?;
+    retention::begin_for_cancellation(state);
+    done(refunded)
+}
+
+/// The last refund in force, if undoing it brings the aid to `net`. No revision undoes a recovery.
+fn fitting_refund(state: &State, last: PaymentNo, net: Fen) -> Option<RefundNo> {
+    let paid = &state.payments[last];
+    let refund = state.standing_refunds(last).next()?;
+    let record = &state.refunds[refund];
+    let fits = paid.standing_aid().checked_add(record.aid())? == net;
+    (fits && record.own.is_none() && record.recovery.is_none() && !paid.reversed).then_some(refund)
+}
+
+fn revised(revision: u32, BillAid { stated, net, .. }: BillAid) -> Event {
+    Event::BillRevised {
+        revision,
+        aid: stated,
+        recovered: stated.checked_sub(net).filter(|part| !part.is_zero()),
+    }
 }

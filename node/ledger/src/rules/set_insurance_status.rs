@@ -1,6 +1,6 @@
 //! The agency sets the status of a person's insurance.
 
-use super::{RuleResult, Verb, done, ensure, is_agency, is_insurer_of};
+use super::{RuleResult, Verb, done, ensure, insurer, is_agency, is_insurer_of};
 use crate::command::{Caller, InsuranceStatus};
 use crate::decision::{Event, Refusal};
 use crate::id::Person;
@@ -32,6 +32,7 @@ impl Verb for SetInsuranceStatus {
         ensure(record.status != status || record.is_provisional(), Refusal::StatusUnchanged)?;
 
         // From here on the setting must succeed.
+        insurer::note_gap(state, person, status);
         let record = &mut state.persons[person];
         record.confirm_enrolment();
         record.status = status;

@@ -4,6 +4,7 @@ use super::{RuleResult, Verb, done, ensure, require_unmerged_area};
 use crate::command::{Caller, Premium, Tariff};
 use crate::decision::{Event, Refusal};
 use crate::id::Area;
+use crate::level;
 use crate::limits::MAX_POLICIES;
 use crate::stamp::Stamp;
 use crate::state::{State, add_version};
@@ -28,6 +29,14 @@ pub struct SetTariff {
 impl Verb for SetTariff {
     fn permits(&self, caller: &Caller) -> bool {
         *caller == Caller::National
+    }
+
+    fn permits_on_behalf(&self, caller: &Caller) -> bool {
+        *caller == Caller::Province(self.area.province())
+    }
+
+    fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
+        *caller == Caller::National || state.rule_level() >= level::TARIFFS_BIND
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {

@@ -3,15 +3,14 @@
 use super::{RuleResult, Verb, done, ensure};
 use crate::command::{Caller, Party, SuspensionReason};
 use crate::decision::{Event, Refusal};
-use crate::id::FileNumber;
+use crate::id::{FileNumber, Person};
 use crate::level;
 use crate::state::{State, Suspension};
-use alloc::boxed::Box;
 use serde::{Deserialize, Serialize};
 
 /// Suspends a person or an institution, who can spend and offer nothing new. Refunds and releases stay
 /// possible. From `level::SUSPENSION_BLOCKS_MONEY` on, no money leaves for the party either (rules `suspension-person`
-/// and `suspension-institution`).
+/// and `suspension-institution`). An office that only keeps a person's account stops that (rule `suspension-account`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Suspend {
     /// The person or institution.
@@ -43,13 +42,19 @@ impl Verb for Suspend {
         let &Suspend { party, reason, file } = self;
         let by = if state.rule_level() >= level::SUSPENSION_BLOCKS_MONEY { Some(*caller) } else { None };
         let suspension = Suspension { reason, file, since: state.now, by };
+        let mut account = None;
         match party {
-            Party::Person(person) => {
-                let person = state.require_person(person)?;
-                ensure(state.persons[person].suspended.is_none(), Refusal::AlreadySuspended)?;
+            Party::Person(id) => {
+                let person = state.require_person(id)?;
+                let is_stop =
+                    state.rule_level() >= level::KEEPER_STOPS_ACCOUNT && only_keeps(state, caller, id);
+                let mut suspensions = state.suspensions(&state.persons[person]);
+                let slot = if is_stop { &mut suspensions.account } else { &mut suspensions.person };
+                ensure(slot.replace(suspension).is_none(), Refusal::AlreadySuspended)?;
 
                 // From here on the suspension must succeed.
-                state.persons[person].suspended = Some(Box::new(suspension));
+                state.persons[person].set_suspensions(suspensions);
+                account = is_stop.then(|| state.account_area(person));
             }
             Party::Institution(institution) => {
                 let institution = state.institutions.find(institution).ok_or(Refusal::InstitutionUnknown)?;
@@ -59,7 +64,7 @@ impl Verb for Suspend {
                 state.institutions[institution].suspended = Some(suspension);
             }
         }
-        done(Event::Suspended { party })
+        done(Event::Suspended { party, account })
     }
 }
 
@@ -68,8 +73,7 @@ impl Verb for Suspend {
 pub(super) fn supervises(state: &State, caller: &Caller, party: &Party) -> bool {
     if let Party::Person(person) = *party
         && state.rule_level() >= level::ONLY_KEEPERS_GIVE
-        && super::keeps_account_of(state, caller, person)
-        && !super::is_insurer_of(state, caller, person)
+        && only_keeps(state, caller, person)
     {
         return true;
     }
@@ -78,4 +82,8 @@ pub(super) fn supervises(state: &State, caller: &Caller, party: &Party) -> bool 
         Party::Institution(institution) => state.institutions.get(institution).map(|record| record.area),
     };
     *caller == Caller::National || area.is_some_and(|area| *caller == Caller::Province(area.province()))
+}
+
+fn only_keeps(state: &State, caller: &Caller, person: Person) -> bool {
+    super::keeps_account_of(state, caller, person) && !super::is_insurer_of(state, caller, person)
 }

@@ -4,7 +4,7 @@
 //! is a copy. Its sender reports it here before sending it, and again with the platform's answer.
 
 use super::refunding::{RefundWindow, refund_payment};
-use super::undo_refund::undo_refund;
+use super::undo_refund::{Undoing, undo_refund};
 use super::{RuleResult, Verb, invoice, owns_hold_or_payment, retention};
 use crate::command::{Caller, CancellationStep};
 use crate::decision::{Events, Refusal};
@@ -63,7 +63,7 @@ impl Verb for TrackCancellation {
         }
         if !is_cancelled {
             if let Some(refund) = cancellations.refund.take() {
-                events = undo_refund(state, caller, refund)?;
+                events = undo_refund(state, caller, refund, Undoing::Reversal)?;
             }
         } else if !is_refunded {
             events.push(refund_payment(state, payment, None, RefundWindow::Enforced)?);

@@ -4,22 +4,37 @@
 //! This file has no verb. `Reverse`, `ReviseBill` and `TrackCancellation` share it.
 
 use super::refunding::{leg_refunded, link_next_refund};
-use super::{RuleResult, ensure, invoice, is_payee_blocked, pay, post, quota, retention, tally, transfer};
+use super::{
+    RuleResult, ensure, invoice, is_payee_blocked, pay, post, quota, retention, tally, transfer, undo_limits,
+};
 use crate::command::Caller;
 use crate::decision::{Event, Events, Refusal};
 use crate::id::{Area, RefundId};
 use crate::level;
-use crate::money::Fen;
+use crate::money::{Fen, Sum};
 use crate::state::{
-    CaseNo, Destination, Payee, PaymentRecord, PersonNo, RefundNo, RefundPart, RefundRecord, RelationNo,
-    Retention, Spent, State,
+    CaseNo, Destination, Payee, PaymentNo, PaymentRecord, PersonNo, RefundNo, RefundPart, RefundRecord,
+    RelationNo, Retention, Spent, State,
 };
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
+/// The reason for an undoing.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Undoing {
+    /// A request is reversed, or a cancellation is no longer in force.
+    Reversal,
+    Revision,
+}
+
 /// Undoes a refund completely, or refuses. Returns no event if it was undone already, or if the payment
 /// itself was reversed.
-pub(super) fn undo_refund(state: &mut State, caller: &Caller, undoes: RefundNo) -> RuleResult<Events> {
+pub(super) fn undo_refund(
+    state: &mut State,
+    caller: &Caller,
+    undoes: RefundNo,
+    why: Undoing,
+) -> RuleResult<Events> {
     let original = &state.refunds[undoes];
     let payment = original.payment;
     let record = &state.payments[payment];
@@ -36,9 +51,15 @@ pub(super) fn undo_refund(state: &mut State, caller: &Caller, undoes: RefundNo) 
         record.unrefunded().is_zero() && invoice::is_recovered_elsewhere(state, payment);
     ensure(!revives_recovered_bill, Refusal::ReversalImpossible)?;
     ensure(
-        !is_paid_again(state, record) && can_take_back(state, record, undoes),
+        !is_paid_again(state, payment) && can_take_back(state, record, undoes),
         Refusal::ReversalImpossible,
     )?;
+    if state.rule_level() >= level::QUOTA_BOUNDS_UNDOING {
+        let is_allowed = is_within_quotas(state, record, undoes)
+            && undo_limits::is_in_time(state, caller, undoes)
+            && (why == Undoing::Revision || undo_limits::is_within_revision(state, caller, undoes));
+        ensure(is_allowed, Refusal::ReversalImpossible)?;
+    }
 
     // From here on the undoing must succeed.
     let original = original.clone();
@@ -50,9 +71,12 @@ pub(super) fn undo_refund(state: &mut State, caller: &Caller, undoes: RefundNo) 
 
     let sources: Vec<Source> =
         original.legs.iter().map(|part| source_of_leg(state, undoes, &record, part)).collect();
-    for source in &sources {
+    for (part, source) in original.legs.iter().zip(&sources) {
         if let Source::AccountAndQuota(relation, rest) = *source {
             events.push(release_rest(state, relation, rest));
+        }
+        if !matches!(source, Source::Quota(_)) {
+            state.reclaim(record.legs[usize::from(part.place)].relation, part.amount);
         }
     }
     retention::end_for_undoing(state, undoes);
@@ -105,16 +129,18 @@ pub(super) fn undo_refund(state: &mut State, caller: &Caller, undoes: RefundNo) 
 }
 
 /// True if the payment was refunded in full, and another payment or hold has claimed its premium or its bill
-/// since.
-fn is_paid_again(state: &State, record: &PaymentRecord) -> bool {
-    if !record.unrefunded().is_zero() {
-        return false;
-    }
+/// since. Another payment of a premium may also have taken the room that a refund in part has left.
+fn is_paid_again(state: &State, payment: PaymentNo) -> bool {
+    let record = &state.payments[payment];
+    let is_refunded = record.unrefunded().is_zero();
     match record.payee {
-        Payee::Premium(premium, year) => state.premium_paid(record.beneficiary, premium, year).is_some(),
-        Payee::Institution(institution, _) => {
+        Payee::Premium(premium, year) if is_refunded || state.rule_level() >= level::TARIFFS_BIND => {
+            state.standing_premiums(record.beneficiary, premium, year).any(|other| other != payment)
+        }
+        Payee::Institution(institution, _) if is_refunded => {
             invoice::claims(state, institution, record.invoice.as_deref()).next().is_some()
         }
+        Payee::Premium(..) | Payee::Institution(..) => false,
     }
 }
 
@@ -136,7 +162,7 @@ fn reinstate(state: &mut State, refund: &RefundRecord) -> PaymentRecord {
     let record = record.clone();
     match (record.payee, &record.invoice) {
         (Payee::Premium(premium, year), _) => {
-            state.premiums.set((record.beneficiary, premium, year), refund.payment);
+            state.add_premium((record.beneficiary, premium, year), refund.payment);
         }
         (Payee::Institution(institution, _), Some(invoice)) => {
             invoice::claim(state, institution, invoice, Spent::Paid(refund.payment));
@@ -283,8 +309,31 @@ fn can_take_back(state: &State, record: &PaymentRecord, number: RefundNo) -> boo
     })
 }
 
+/// True if no relation would pay more than it was given (rule `reversal-within-quota`). What other cancellations without an
+/// answer need is not there to take.
+fn is_within_quotas(state: &State, record: &PaymentRecord, number: RefundNo) -> bool {
+    let refund = &state.refunds[number];
+    let unswept = unswept_quotas(state, record, refund);
+    refund.legs.iter().all(|part| {
+        let relation = record.legs[usize::from(part.place)].relation;
+        let from_quota = match source_of_leg(state, number, record, part) {
+            _ if state.relations[relation].direct.is_some() => return true,
+            Source::Quota(_) => return true,
+            Source::AccountAndQuota(_, rest) => rest,
+            _ if unswept.contains(&relation) => state.quota_for(relation, Some(number)),
+            Source::Account | Source::Transit(_) => Fen::ZERO,
+        };
+        let donor = &state.persons[state.owner(state.relations[relation].donor)];
+        let promised =
+            donor.unanswered(Some(number), state.now).filter(|other| other.relation == Some(relation));
+        let needed = promised.fold(Sum::from(part.amount), |sum, other| sum.plus(other.in_account));
+        needed <= state.reclaimable(relation).plus(from_quota)
+    })
+}
+
 /// Returns the rest of a part from its quota to the account, so that all of it can be taken from there.
 fn release_rest(state: &mut State, relation: RelationNo, amount: Fen) -> Event {
+    state.add_reclaimable(relation, amount);
     let quota = &mut state.relations[relation];
     quota.release(amount);
     let unused = quota.unused;

@@ -8,9 +8,9 @@
 //!
 //! Nothing is forgotten, because the feed must name the parties of an old event as they were then.
 
-use super::{IdHistory, Identity, LostId, PaymentNo, PersonNo, PersonRecord, Separation, State};
+use super::{IdHistory, Identity, LostId, PersonNo, PersonRecord, Separation, State};
 use crate::codec;
-use crate::command::{Caller, Premium};
+use crate::command::Caller;
 use crate::id::{Person, Position, RequestId};
 use crate::level;
 use alloc::collections::BTreeSet;
@@ -250,10 +250,5 @@ impl State {
         };
         let position = self.position;
         self.aliases[alias].holders.get_or_insert_default().push((position, None));
-    }
-
-    /// The payment of a premium for the owner of a record, under any id.
-    pub(crate) fn premium_paid(&self, record: PersonNo, premium: Premium, year: u16) -> Option<PaymentNo> {
-        self.records_of(self.owner(record)).find_map(|record| self.premiums.get((record, premium, year)))
     }
 }

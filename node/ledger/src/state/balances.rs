@@ -41,7 +41,12 @@ impl PersonRecord {
         less(self.available(), self.unanswered(undone, now).map(|retention| retention.in_account))
     }
 
-    fn unanswered(&self, except: Option<RefundNo>, now: Stamp) -> impl Iterator<Item = &Retention> {
+    /// The retentions of cancellations without an answer, except that of one refund.
+    pub(crate) fn unanswered(
+        &self,
+        except: Option<RefundNo>,
+        now: Stamp,
+    ) -> impl Iterator<Item = &Retention> {
         self.retentions(now).filter(move |retention| retention.unanswered && Some(retention.refund) != except)
     }
 }

@@ -171,6 +171,7 @@ impl State {
                 None => self.moves.add(self.position, moved),
             };
             self.persons[person].moved = Some(change);
+            self.end_stop_after_move(person, left);
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Transfers of an insurance to another province (转移接续).
 
-use super::{CaseNo, PersonNo, PersonRecord, State, Use};
+use super::{CaseNo, PersonNo, PersonRecord, State, Suspensions, Use};
 use crate::codec;
 use crate::command::InsuranceStatus;
 use crate::decision::CaseStep;
@@ -74,13 +74,17 @@ impl State {
             && self.rule_level() >= level::ACCOUNT_TRANSFER_KEEPS_AID
     }
 
-    /// A person's record for the checks of a patient or a beneficiary, whom such a transfer does not hinder.
+    /// A person's record for the checks of a patient or a beneficiary, whom neither such a transfer nor a stop of the
+    /// account hinders.
     pub(crate) fn as_beneficiary<'a>(&self, record: &'a PersonRecord) -> Cow<'a, PersonRecord> {
+        let mut seen = Cow::Borrowed(record);
         if self.transfers_only_account(record) {
-            Cow::Owned(PersonRecord { transfer: None, ..record.clone() })
-        } else {
-            Cow::Borrowed(record)
+            seen.to_mut().transfer = None;
         }
+        if record.is_suspended() {
+            seen.to_mut().set_suspensions(Suspensions { account: None, ..self.suspensions(record) });
+        }
+        seen
     }
 }
 

@@ -1,11 +1,11 @@
 //! The optional details that few persons have, such as later ids or a death. They are boxed, so that the
 //! records of all other persons stay small.
 
-use super::{IdHistory, PersonNo, Retention};
+use super::{IdHistory, PersonNo, Retention, Suspension};
 use crate::codec;
 use crate::command::{InsuranceStatus, Termination};
 use crate::id::{Person, Position};
-use crate::stamp::Day;
+use crate::stamp::{Day, Stamp};
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
@@ -40,6 +40,12 @@ pub struct Life {
     /// Set once an id was freed, or a join was undone.
     #[serde(with = "codec::later")]
     pub id_history: Option<Box<IdHistory>>,
+    /// The first stop or arrears of an employee since she was normal (rule `person-between-jobs`).
+    #[serde(with = "codec::later")]
+    pub gap_since: Option<Stamp>,
+    /// Set while the keeper has stopped the account (rule `suspension-account`).
+    #[serde(with = "codec::later")]
+    pub account_stop: Option<Box<Suspension>>,
 }
 
 /// The details of a person who has none.
@@ -54,6 +60,8 @@ pub(super) static EMPTY_LIFE: Life = Life {
     provisional: None,
     retentions: None,
     id_history: None,
+    gap_since: None,
+    account_stop: None,
 };
 
 /// A registered death.

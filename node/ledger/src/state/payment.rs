@@ -173,6 +173,11 @@ impl PaymentRecord {
         sum.expect("no more than the personal share")
     }
 
+    /// The cash that is not refunded yet.
+    pub fn unrefunded_cash(&self) -> Fen {
+        self.cash.checked_sub(self.cash_refunded).expect("no more given back than was paid")
+    }
+
     /// The part of the personal share that is not refunded yet.
     pub fn unrefunded(&self) -> Fen {
         let mut unrefunded = self.amount;
@@ -306,6 +311,19 @@ pub struct RefundRecord {
     /// The payment's refund or undoing before this one, if that was made from `level::REFUND_HISTORY` on.
     #[serde(with = "codec::later")]
     pub previous: Option<RefundNo>,
+}
+
+impl RefundRecord {
+    /// The donors' parts together.
+    pub fn aid(&self) -> Fen {
+        let sum = self.legs.iter().try_fold(Fen::ZERO, |sum, part| sum.checked_add(part.amount));
+        sum.expect("no more than the personal share")
+    }
+
+    /// True for a refund that was not undone.
+    pub fn stands(&self) -> bool {
+        self.undoes.is_none() && !self.undone
+    }
 }
 
 /// The grounds of a refund that the payee's agency has made (追回, rules `correction-recovery` and `premium-refund`).

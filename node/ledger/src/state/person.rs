@@ -126,7 +126,7 @@ impl PersonRecord {
     /// The reason for which the person may not act even if the wallet were active. A binding by the donor
     /// alone checks this, because it opens the wallets.
     pub(crate) fn why_barred(&self) -> Option<Refusal> {
-        self.why_not_insured().or(self.suspended.as_ref().map(|_| Refusal::PersonSuspended))
+        self.why_not_insured().or(self.is_suspended().then_some(Refusal::PersonSuspended))
     }
 
     /// The reason for which a donor cannot freeze more money (rule `person-status`).

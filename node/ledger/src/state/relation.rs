@@ -81,6 +81,9 @@ pub struct RelationRecord {
     /// Set once it is released or closed, from `level::RELATION_HISTORY` on.
     #[serde(with = "codec::later")]
     pub end: Option<Box<End>>,
+    /// Set once money has gone to the donor from `level::QUOTA_BOUNDS_UNDOING` on. See [`State::reclaimable`].
+    #[serde(with = "codec::later")]
+    pub reclaimable: Option<Box<Sum>>,
 }
 
 /// The moment at which a relation or a proposal has ended.
@@ -174,6 +177,34 @@ impl State {
             && !record.is_expired(self.now)
             && !is_swept
             && record.direct.is_none()
+    }
+
+    /// What a relation was given, and has neither paid nor kept in its quota: the most that undoings may take from the donor's
+    /// account (rule `reversal-within-quota`). Of older money, only the retained part is known.
+    pub(crate) fn reclaimable(&self, relation: RelationNo) -> Sum {
+        let record = &self.relations[relation];
+        record.reclaimable.as_deref().copied().unwrap_or_else(|| {
+            let retentions = self.persons[self.owner(record.donor)].retentions(self.now);
+            let own = retentions.filter(|retention| retention.relation == Some(relation));
+            own.fold(Sum::ZERO, |sum, retention| sum.plus(retention.in_account))
+        })
+    }
+
+    /// Notes that money of a relation goes to its donor, although it was not taken back. This comes before its retention.
+    pub(crate) fn add_reclaimable(&mut self, relation: RelationNo, amount: Fen) {
+        self.change_reclaimable(relation, amount, |sum| sum.plus(amount));
+    }
+
+    /// Notes that an undoing takes such money. This comes before the end of its retention.
+    pub(crate) fn reclaim(&mut self, relation: RelationNo, amount: Fen) {
+        self.change_reclaimable(relation, amount, |sum| sum.saturating_sub(amount.into()));
+    }
+
+    fn change_reclaimable(&mut self, relation: RelationNo, amount: Fen, change: impl FnOnce(Sum) -> Sum) {
+        let has_quota = self.relations[relation].direct.is_none();
+        if self.rule_level() >= level::QUOTA_BOUNDS_UNDOING && has_quota && !amount.is_zero() {
+            self.relations[relation].reclaimable = Some(Box::new(change(self.reclaimable(relation))));
+        }
     }
 }
 

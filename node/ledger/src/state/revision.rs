@@ -1,8 +1,12 @@
 //! The revisions of bills (rule `bill-revision`). Their money is in the records of payments and refunds.
 
-use super::{Payee, PaymentNo, Spent, State};
+use super::{Payee, PaymentNo, RefundNo, RefundRecord, Spent, State};
+use crate::codec;
 use crate::id::{Institution, Province, Reference};
+use crate::level;
+use crate::limits::MAX_REFUNDS_EXAMINED;
 use crate::money::Fen;
+use core::iter::successors;
 use serde::{Deserialize, Serialize};
 
 /// The party within which the number of a bill is unique.
@@ -23,9 +27,98 @@ pub struct RevisionRecord {
     pub amount: Fen,
     /// The last payment of the bill.
     pub payment: Option<PaymentNo>,
+    /// The recoveries of the payments that the last one has replaced.
+    #[serde(with = "codec::later")]
+    pub replaced: Option<Recoveries>,
+}
+
+/// What agencies have taken back of a bill (rule `correction-recovery`).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Recoveries {
+    /// The donors' money in all of them.
+    pub sum: Fen,
+    /// The aid of the bill at the last one. No revision goes above it.
+    pub ceiling: Fen,
+}
+
+/// The aid of a bill.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct BillAid {
+    pub last: Option<PaymentNo>,
+    /// The aid before recoveries, as revisions state it.
+    pub stated: Fen,
+    /// What the donors are paying.
+    pub net: Fen,
+    pub recoveries: Option<Recoveries>,
+}
+
+impl BillAid {
+    /// What the donors would pay if a revision stated this amount.
+    pub(crate) fn net_of(&self, amount: Fen) -> Fen {
+        let Some(Recoveries { sum, ceiling }) = self.recoveries else { return amount };
+        amount.min(ceiling).checked_sub(sum).unwrap_or_default()
+    }
+}
+
+fn plus(sum: Fen, amount: Fen) -> Fen {
+    sum.checked_add(amount).expect("no more than the aid that a bill has had")
 }
 
 impl State {
+    /// The refunds and undoings of a payment, the newest first.
+    pub(crate) fn refunds_of(&self, payment: PaymentNo) -> impl Iterator<Item = RefundNo> {
+        successors(self.payments[payment].last_refund, |refund| self.refunds[*refund].previous)
+    }
+
+    /// Those of the last ones that are in force.
+    pub(crate) fn standing_refunds(&self, payment: PaymentNo) -> impl Iterator<Item = RefundNo> {
+        self.refunds_of(payment).take(MAX_REFUNDS_EXAMINED).filter(|refund| self.refunds[*refund].stands())
+    }
+
+    /// The aid of a bill. Recoveries count from `level::RECOVERIES_ARE_DEDUCTED` on.
+    pub(crate) fn bill_aid(&self, issuer: Issuer, bill: Reference) -> BillAid {
+        let last = self.payment_of_bill(issuer, bill);
+        let revision = self.revisions.get((issuer, bill));
+        let net = last.map_or(Fen::ZERO, |last| self.payments[last].standing_aid());
+        let recoveries = last
+            .filter(|_| self.rule_level() >= level::RECOVERIES_ARE_DEDUCTED)
+            .and_then(|last| self.recoveries(last, revision.and_then(|revision| revision.replaced)));
+        let gross = plus(net, recoveries.map_or(Fen::ZERO, |recoveries| recoveries.sum));
+        let stated = revision.filter(|_| net.is_zero()).map_or(gross, |revision| gross.min(revision.amount));
+        BillAid { last, stated, net, recoveries }
+    }
+
+    /// The recoveries of a bill's last payment, with those of the ones that it has `replaced`.
+    fn recoveries(&self, last: PaymentNo, replaced: Option<Recoveries>) -> Option<Recoveries> {
+        let refunds = || self.standing_refunds(last).map(|refund| &self.refunds[refund]);
+        let is_recovery = |refund: &&RefundRecord| refund.recovery.is_some();
+        if !refunds().any(|refund| is_recovery(&refund)) {
+            return replaced;
+        }
+        let earlier = replaced.map_or(Fen::ZERO, |replaced| replaced.sum);
+        let sum = refunds().filter(is_recovery).map(RefundRecord::aid).fold(earlier, plus);
+        let refunded_since = refunds().take_while(|refund| !is_recovery(refund)).map(RefundRecord::aid);
+        let ceiling = refunded_since.fold(plus(self.payments[last].standing_aid(), sum), plus);
+        Some(Recoveries { sum, ceiling })
+    }
+
+    /// The issuer and the number of a payment's bill, if revisions can change that.
+    pub(crate) fn bill_of(&self, payment: PaymentNo) -> Option<(Issuer, Reference)> {
+        let record = &self.payments[payment];
+        let issuer = match record.payee {
+            Payee::Institution(institution, _) => Issuer::Institution(institution),
+            Payee::Premium(..) => {
+                self.last_of_same_bill(payment).map(|_| Issuer::Insurers(record.area.province()))?
+            }
+        };
+        Some((issuer, record.bill()?))
+    }
+
+    /// The highest revision of a payment's bill.
+    pub(crate) fn revision_of(&self, payment: PaymentNo) -> Option<&RevisionRecord> {
+        self.revisions.get(self.bill_of(payment)?)
+    }
+
     /// The last payment of a bill, whichever transaction has made it or brought it back.
     pub fn payment_of_bill(&self, issuer: Issuer, bill: Reference) -> Option<PaymentNo> {
         if let Issuer::Institution(institution) = issuer

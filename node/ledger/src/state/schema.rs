@@ -67,6 +67,7 @@ pub(super) const TABLE_SPECS: &[TableSpec] = &[
     table(49, level::ACTIVATIONS, &Field(|s| &s.activations, |s| &mut s.activations)),
     table(50, level::PERSON_KEYS, &Field(|s| &s.person_keys, |s| &mut s.person_keys)),
     table(51, level::CATCH_UP, &Field(|s| &s.lost_bills, |s| &mut s.lost_bills)),
+    table(52, level::TARIFFS_BIND, &Field(|s| &s.further_premiums, |s| &mut s.further_premiums)),
 ];
 
 // The numbers of the tables whose records are in indexes.

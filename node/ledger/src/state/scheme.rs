@@ -153,9 +153,20 @@ pub struct ProvinceRecord {
     /// The progress of the ticks that end its direct aid after a changeover, once they have begun.
     #[serde(with = "codec::later")]
     pub direct_sweep: Option<DirectSweep>,
-    /// The position of its last report that it has caught up after a restore.
+    /// Its progress after restores (rule `restore-catch-up`).
     #[serde(with = "codec::later")]
-    pub caught_up: Option<Position>,
+    pub catch_up: Option<CatchUp>,
+}
+
+/// What a province has done since it last reported that it had caught up.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CatchUp {
+    /// That report, unless it was withdrawn.
+    pub reported: Option<Position>,
+    /// True if a file of a till was entered since the report or its withdrawal.
+    pub has_files: bool,
+    /// The time of the withdrawal. Older files may lack the cancellations that the report has let pass.
+    pub withdrawn_at: Option<Stamp>,
 }
 
 /// The progress of the search for a province's direct aid (rule `outside-direct-aid`).

@@ -1,4 +1,4 @@
-//! The record of a suspension, which persons and institutions share.
+//! The record of a suspension, which persons, accounts and institutions share.
 
 use crate::codec;
 use crate::command::{Caller, SuspensionReason};

@@ -1,7 +1,7 @@
 //! Answers: an [`Outcome`] is either the events that happened or a [`Refusal`].
 
 pub use super::event::{
-    CaseStep, Event, LegPaid, LegRefunded, Legs, Original, ProvinceSpent, ReleaseCause, Skipped,
+    CaseStep, Event, LegPaid, LegRefunded, Legs, Original, ProvinceSpent, ReleaseCause, Retained, Skipped,
 };
 pub use super::refusal::Refusal;
 

@@ -18,6 +18,7 @@ use crate::id::{
 };
 use crate::money::{Fen, Sum};
 use crate::stamp::{Day, Month, Stamp};
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
@@ -212,6 +213,9 @@ pub enum Event {
         /// The amount that returned to the donor at once, including open offers.
         returned: Fen,
         cause: ReleaseCause,
+        /// The further money that the donor's book must keep frozen, from `level::RELEASE_NAMES_RETAINED` on.
+        #[serde(with = "codec::later")]
+        retained: Option<Box<Retained>>,
     },
     /// Some relations of a person are still to be released by ticks. None of them can be used
     /// any more.
@@ -255,9 +259,19 @@ pub enum Event {
     /// A transfer has missed a deadline. This is only an alarm, and the transfer goes on.
     TransferOverdue { case: CaseId, step: CaseStep },
     /// A person or an institution was suspended.
-    Suspended { party: Party },
+    Suspended {
+        party: Party,
+        /// Set if only the person's account is stopped: the area that keeps it.
+        #[serde(with = "codec::later")]
+        account: Option<Area>,
+    },
     /// A suspension was lifted.
-    SuspensionLifted { party: Party },
+    SuspensionLifted {
+        party: Party,
+        /// Set if only the person's account pays again: the area that keeps it.
+        #[serde(with = "codec::later")]
+        account: Option<Area>,
+    },
     /// A tariff for a premium was set.
     TariffSet { area: Area, premium: Premium, year: u16 },
     /// A year's holidays were set.
@@ -475,6 +489,21 @@ pub enum Event {
     },
     /// An account that is kept outside no longer retains the money of a refund. `amount` can be debited now.
     RetentionEnded { person: Person, amount: Fen },
-    /// The highest revision of a bill, and what relatives are paying of it now.
-    BillRevised { revision: u32, aid: Fen },
+    /// The highest revision of a bill, and its aid before recoveries.
+    BillRevised {
+        revision: u32,
+        aid: Fen,
+        /// The part of the aid that was recovered, so that relatives do not pay it.
+        #[serde(with = "codec::later")]
+        recovered: Option<Fen>,
+    },
+}
+
+/// Money that stays frozen, because a refund may still be undone (rule `retention-time`).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Retained {
+    /// The amount.
+    pub amount: Fen,
+    /// The moment from which all of it is free.
+    pub until: Stamp,
 }

@@ -148,3 +148,9 @@ pub const AUDIT_PASS_ROWS: usize = 1 << 20;
 
 /// Findings that an audit lists. Further ones are only counted.
 pub const MAX_FINDINGS: usize = 1_000;
+
+/// The most payments of one person's premium of one kind and year that stand at a time.
+pub const MAX_STANDING_PREMIUMS: usize = 16;
+
+/// The months for which an employee whose insurance is stopped or in arrears keeps it, and with it her relations.
+pub const GAP_MONTHS: u8 = 3;

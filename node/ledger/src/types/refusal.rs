@@ -286,6 +286,8 @@ refusals! {
     PremiumYearNotOpen = 637,
     /// The area does not offer this insurance.
     PremiumNotOffered = 617,
+    /// The app pays only an exact tariff, and the area has set none.
+    TariffMissing = 643,
     /// The premium of this year is already paid.
     PremiumPaid = 618,
     /// The amount differs from the tariff.
@@ -294,7 +296,7 @@ refusals! {
     InsuranceProvisional = 640,
     /// The bill is known with another person or premium, or this revision with another amount.
     BillDiffers = 641,
-    /// The agency has recovered the bill, or a part of it.
+    /// The agency has recovered the bill or a part of it, so it gets no new aid.
     BillRecovered = 642,
     /// The bill is already paid, or money is held for it.
     BillPaid = 630,
@@ -327,4 +329,6 @@ refusals! {
     ReversalImpossible = 626,
     /// The correction is larger than what is left of the entries that it takes back.
     CorrectionTooLarge = 638,
+    /// The province reports that it has caught up, and no file of a till was entered.
+    TillsNotEntered = 644,
 }

@@ -47,6 +47,14 @@ impl Stamp {
         if today.0 > self.0 { today } else { self.day().next().at_ms(minute as u64 * MINUTE_MS) }
     }
 
+    /// The same date and time this many months later. A date that the month lacks goes on into the next one.
+    pub fn plus_months(self, months: u8) -> Stamp {
+        let day = self.day();
+        let month = (0..months).fold(self.month(), |month, _| month.next());
+        let ms_of_day = self.0.saturating_add(ZONE_MS) - u64::from(day.0) * DAY_MS;
+        Day(Day::first_of(month.year, month.month).0 + u32::from(day.civil().2) - 1).at_ms(ms_of_day)
+    }
+
     /// The same date and time this many years later. 29 February becomes 1 March.
     pub const fn plus_years(self, years: u16) -> Stamp {
         let day = self.day();

@@ -12,6 +12,7 @@ pub use coverage::Coverage;
 pub use replica::Replica;
 
 use crate::model::Model;
+use crate::model::money_laws::MoneyLaws;
 use crate::random::{RequestPlan, Rng, Sender, Start, Step, Verb};
 use books::Books;
 use ledger::rules::{DisputeClearing, LiftSuspension, Suspend};
@@ -47,6 +48,7 @@ pub struct Checker {
     pub sender: Sender,
     pub log: Log,
     pub answers: Vec<Answer>,
+    pub laws: MoneyLaws,
     books: Books,
     thoroughness: Thoroughness,
 }
@@ -59,7 +61,18 @@ impl Checker {
         let sender = Sender::new();
         let log = vec![];
         let answers = vec![];
-        Checker { plain, forecasting, model, sender, log, answers, books: Books::default(), thoroughness }
+        let laws = MoneyLaws::from_level(crate::model::level::QUOTA_BOUNDS_UNDOING);
+        Checker {
+            plain,
+            forecasting,
+            model,
+            sender,
+            log,
+            answers,
+            laws,
+            books: Books::default(),
+            thoroughness,
+        }
     }
 
     /// Starts a history.
@@ -147,6 +160,13 @@ impl Checker {
                 ));
             }
             self.check_refused_cancellation(transaction, actual)?;
+            let events = match &actual.outcome {
+                Outcome::Done(events) if !actual.repeated => &events[..],
+                _ => &[],
+            };
+            self.laws
+                .check(&self.model, transaction, events)
+                .map_err(|law| format!("{position} {transaction:?}\n  {law}"))?;
             report.note(&self.model, transaction, actual);
         }
         self.model.end_entry(at.index);
@@ -265,6 +285,34 @@ pub fn play_world_of_books(seed: u64, length: usize, report: &mut Coverage) -> C
 
 /// Plays a world of few families, whose payments are often cancelled and refunded while their quotas change.
 pub fn play_world_of_refunds(seed: u64, length: usize, report: &mut Coverage) -> CheckResult {
+    let mut rng = frequent_refunds(seed);
+    // These starts have level 6, and one province outside.
+    let start = Start { bare: false, policy: rng.next_start().policy | 0x83 };
+    let steps: Vec<Step> = (0..length).map(|_| rng.next_step()).collect();
+    match play(start, &steps, Thoroughness::Quick, report) {
+        Ok(_) => Ok(()),
+        Err(difference) => Err(shrink(start, steps, difference)),
+    }
+}
+
+/// Plays a world at level 8 or 9, and demands the laws of money of that level. Every other world has frequent refunds.
+pub fn play_world_of_money(seed: u64, level: u16, report: &mut Coverage) -> Result<MoneyLaws, String> {
+    let mut rng = if seed.is_multiple_of(2) { frequent_refunds(seed) } else { Rng::new(seed) };
+    let policy = rng.next_start().policy & 0x1f | if level == 8 { 0xc3 } else { 0xe3 };
+    let start = Start { bare: false, policy };
+    let steps: Vec<Step> = (0..1_500).map(|_| rng.next_step()).collect();
+    let mut checker = Checker { laws: MoneyLaws::from_level(level), ..Checker::new(Thoroughness::Quick) };
+    checker.start(start, report)?;
+    for step in &steps {
+        if checker.model.rule_level > level {
+            break;
+        }
+        checker.step(step, report)?;
+    }
+    checker.end().map(|()| checker.laws)
+}
+
+fn frequent_refunds(seed: u64) -> Rng {
     use Verb::*;
     let frequency = |&(verb, usual): &(Verb, u16)| match verb {
         TrackCancellation => (verb, 16 * usual),
@@ -277,14 +325,7 @@ pub fn play_world_of_refunds(seed: u64, length: usize, report: &mut Coverage) ->
         }
         _ => (verb, usual),
     };
-    let mut rng = Rng::with_verbs(seed, Verb::ALL.iter().map(frequency).collect());
-    // These starts have level 6, and one province outside.
-    let start = Start { bare: false, policy: rng.next_start().policy | 0x83 };
-    let steps: Vec<Step> = (0..length).map(|_| rng.next_step()).collect();
-    match play(start, &steps, Thoroughness::Quick, report) {
-        Ok(_) => Ok(()),
-        Err(difference) => Err(shrink(start, steps, difference)),
-    }
+    Rng::with_verbs(seed, Verb::ALL.iter().map(frequency).collect())
 }
 
 /// Plays a short world with a flood of this kind in the middle.

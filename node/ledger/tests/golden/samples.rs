@@ -65,7 +65,7 @@ impl Source for Sample {
             ("Position", _) => 258 << 16 | 3,
             ("u8", _) => 32,
             ("u16", "reason") | (_, "own_skipped") => 301,
-            ("u32", _) => 320_500,
+            ("u32", _) | (_, "account") => 320_500,
             ("u64", "med_type") => u64::from(MedType::OUTPATIENT).into(),
             _ => 1,
         })

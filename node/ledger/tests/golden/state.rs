@@ -126,6 +126,7 @@ fn relation(state: &mut State, donor: PersonNo, beneficiary: PersonNo) -> Relati
         direct: Some(Box::new(Direct { limits, month: MONTH, spent: fen(7), others: None })),
         counter: None,
         end: None,
+        reclaimable: None,
     };
     let relation = state.relations.add(RELATION, record);
     let made = Stamp(1);
@@ -214,7 +215,12 @@ fn spending(state: &mut State, beneficiary: PersonNo, relation: RelationNo, case
     let reference = |text| Reference::new(text).expect("a reference");
     state.invoices.get_or_default((hospital(), reference("B-1"))).payments.push((payment, REQUEST));
     state.invoices.get_or_default((hospital(), reference("C-1"))).billed = Some(Spent::Held(hold));
-    let revised = ledger::state::RevisionRecord { revision: 3, amount: fen(250), payment: Some(payment) };
+    let revised = ledger::state::RevisionRecord {
+        revision: 3,
+        amount: fen(250),
+        payment: Some(payment),
+        replaced: None,
+    };
     state.revisions.add((ledger::state::Issuer::Institution(hospital()), reference("B-1")), revised);
     state.returns.set((AT, beneficiary), fen(6));
     let part = |leg_index, to| RefundPart { place: leg_index, amount: fen(1), to };
@@ -312,6 +318,10 @@ fn senders(state: &mut State) {
     state.export_files.set((ledger::Caller::Agency(area(320_500)), ledger::id::FileDigest(904)), AT);
     state.activations.set(9, ledger::state::Activation { index: 905, at: AT });
     state.person_keys.set((), vec![ledger::id::KeyFingerprint(906)]);
+    state.further_premiums.set(
+        (state.persons.numbers().next().expect("a person"), Premium::Care, 2026),
+        Vec::from_iter(state.payments.numbers()),
+    );
     state.lost_bills.set((hospital(), Reference::new("S-1").expect("a name")), AT);
     let name = SenderKey::Name(Reference::new("gateway/41").expect("a name"));
     let key = state.sender_keys.add(name, SenderKeyRecord { latest });

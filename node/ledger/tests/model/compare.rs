@@ -140,7 +140,7 @@ impl Model {
                 scopes: by_date(self.provinces.get(&province)?),
                 terms,
                 keeping,
-                caught_up: self.caught_up.get(&province).copied(),
+                catch_up: self.catch_up.get(&province).copied(),
                 direct_sweep,
             })
         });
@@ -179,7 +179,12 @@ impl Model {
         same!(revisions, self.revisions.len(), |key| {
             let (last, payment) = self.revisions.get(&key)?;
             let payment = payment.and_then(|payment| state.payments.find(payment));
-            Some(ledger::state::RevisionRecord { revision: last.revision, amount: last.amount, payment })
+            Some(ledger::state::RevisionRecord {
+                revision: last.revision,
+                amount: last.amount,
+                payment,
+                replaced: self.replaced_recoveries.get(&key).copied(),
+            })
         });
         same!(exports, self.exports.len(), |office| self.exports.get(&office).copied());
         same!(export_files, self.export_files.len(), |file| self.export_files.get(&file).copied());
@@ -190,6 +195,10 @@ impl Model {
         same_on_shelf!(premiums, self.premiums.len(), |(person, premium, year)| {
             let payment = self.premiums.get(&(state.persons.key(person), premium, year))?;
             state.payments.find(*payment)
+        });
+        same_on_shelf!(further_premiums, self.further_premiums.len(), |(person, premium, year)| {
+            let payments = self.further_premiums.get(&(state.persons.key(person), premium, year))?;
+            payments.iter().map(|payment| state.payments.find(*payment)).collect::<Option<Vec<_>>>()
         });
         same!(calendars, self.calendars.len(), |year| self.calendars.get(&year).cloned());
         same!(restrictions, self.restrictions.len().min(1), |()| {
@@ -284,6 +293,8 @@ impl Model {
             provisional: life_facts.provisional,
             retentions: expected_retentions(state, life_facts),
             id_history: expected_id_history(state, life_facts),
+            gap_since: life_facts.gap_since,
+            account_stop: life_facts.account_stop.map(Box::new),
         };
         let offers = self.offers.values().filter(|offer| offer.state == OfferState::Open);
         let offers = offers.filter(|offer| self.relations[&offer.relation].donor == id).count() as u16;
@@ -403,6 +414,7 @@ impl Model {
             }),
             counter: (relation.counter != Counter::default()).then(|| Box::new(relation.counter)),
             end: self.ends.get(&id).copied().flatten().map(Box::new),
+            reclaimable: relation.reclaimable.map(|sum| Box::new(Sum::new(sum.into()))),
         })
     }
 

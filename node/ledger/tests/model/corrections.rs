@@ -21,7 +21,7 @@ impl Model {
                 reasons.add_if(self.now.day().0 > day.0 + days, Refusal::PersonDeceased);
                 reasons.add_if(before == InsuranceStatus::Terminated, Refusal::PersonDeceased);
                 reasons.add_if(!insured.wallet_active, Refusal::WalletInactive);
-                reasons.add_if(insured.suspended.is_some(), Refusal::PersonSuspended);
+                reasons.add_if(self.receiving(insured).is_suspended(), Refusal::PersonSuspended);
             }
             _ => reasons.check_may_act(&self.receiving(insured)),
         }
@@ -29,7 +29,7 @@ impl Model {
 
     /// Notes a suspension, which prevents debits, imports and higher limits from level 6 on.
     pub(super) fn check_not_suspended(&self, reasons: &mut Reasons, person: Person) {
-        let is_suspended = self.persons.get(&person).is_some_and(|insured| insured.suspended.is_some());
+        let is_suspended = self.persons.get(&person).is_some_and(Insured::is_suspended);
         reasons.add_if(
             is_suspended && self.rule_level >= level::SUSPENSION_BLOCKS_AGENCIES,
             Refusal::PersonSuspended,
@@ -67,8 +67,9 @@ impl Model {
         let Some(record) = self.payments.get(&payment) else {
             return reasons.refuse(Refusal::PaymentUnknown);
         };
-        let amount = amount.map_or(refundable(record), Fen::get);
-        reasons.add_if(refundable(record) == 0 || amount > refundable(record), Refusal::RefundExceedsPayment);
+        let left = self.recoverable(record);
+        let amount = amount.map_or(left, Fen::get);
+        reasons.add_if(left == 0 || amount > left, Refusal::RefundExceedsPayment);
         reasons.check()?;
         let may_refill =
             self.rule_level < super::level::RECOVERIES_STAND || super::invoices::payee(record).is_none();
@@ -76,6 +77,13 @@ impl Model {
         self.refunds.get_mut(&RefundId(at)).expect("just made").recovery =
             Some(Recovery { by: *caller, file });
         Ok(vec![refunded, Event::Recovered { payment, file }])
+    }
+
+    /// The most that a recovery can take. From level 9 on, it takes no cash from an institution.
+    pub(super) fn recoverable(&self, payment: &super::PaymentRecord) -> u64 {
+        let leaves_cash =
+            self.rule_level >= level::RECOVERIES_ARE_DEDUCTED && super::invoices::payee(payment).is_some();
+        refundable(payment) - if leaves_cash { payment.cash.get() - payment.cash_refunded.get() } else { 0 }
     }
 
     /// The most that a correction can take back.
@@ -189,7 +197,7 @@ impl Model {
         reasons.check()?;
 
         let retained = self.insured(donor).life.retained.clone();
-        self.move_money(recalled, Pocket::Quota(relation), Pocket::Available(donor));
+        self.take_back_quota(relation, recalled)?;
         if self.rule_level >= level::UNCOVERED_RECALLS
             && self.is_uncovered(self.insured(donor))
             && self.retained(donor).all(|part| !part.unanswered)

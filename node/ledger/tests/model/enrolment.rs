@@ -79,8 +79,11 @@ impl Model {
         let stopped = insured.status == InsuranceStatus::Stopped;
         let is_between_jobs = self.rule_level >= level::INSURANCE_ORDER
             && insured.insurance == Insurance::Employee
-            && self.open_relations(person).iter().any(|id| self.relations[id].donor == person);
+            && self.keeps_job_for_relations(person);
         let gives_way = match follows_table {
+            true if *caller != Caller::National && self.must_move(person, Enrolment { insurance, area }) => {
+                false
+            }
             true if is_between_jobs && insurance == Insurance::Resident && is_agency(caller) => false,
             true => stopped || outranks || *caller == Caller::National,
             false => stopped && insured.insurance == Insurance::Employee,
@@ -125,6 +128,44 @@ impl Model {
         insured.life.provisional = None;
         events.push(enrolled);
         Ok(events)
+    }
+
+    /// True for a donor, and for the beneficiary of an active relation.
+    fn has_relation(&self, person: Person) -> bool {
+        !self.donors(person).is_empty() || self.gives(person)
+    }
+
+    fn gives(&self, person: Person) -> bool {
+        self.open_relations(person).iter().any(|id| self.relations[id].donor == person)
+    }
+
+    /// True if an employee's stop or arrears still keep her relations (rule `person-between-jobs`).
+    fn keeps_job_for_relations(&self, person: Person) -> bool {
+        let Some((_, activation)) = self.activations.range(level::GAPS_KEEP_RELATIONS..).next() else {
+            return self.gives(person);
+        };
+        let since = self.insured(person).life.gap_since.unwrap_or(activation.at);
+        let (_, _, date) = since.day().civil();
+        let day = since.month().next().next().next().start().0 + u64::from(date - 1) * ledger::stamp::DAY_MS;
+        self.has_relation(person) && self.now.0 < day + (since.0 - since.day().start().0)
+    }
+
+    /// True if a job in an area would be a move (rule `move-new-job`).
+    pub(super) fn would_move_for_job(&self, person: Person, area: Area) -> bool {
+        self.at_offices(person).is_some_and(|insured| {
+            self.rule_level >= level::NEW_JOB_IS_A_MOVE
+                && insured.insurance == Insurance::Employee
+                && insured.status == InsuranceStatus::Stopped
+                && insured.account == Some(insured.area)
+                && insured.area.province() == area.province()
+                && self.is_outside(person)
+        })
+    }
+
+    fn must_move(&self, person: Person, named: Enrolment) -> bool {
+        named.insurance == Insurance::Employee
+            && self.would_move_for_job(person, named.area)
+            && self.has_relation(person)
     }
 
     /// True if a normal insurance of this kind comes before one that is in force.
@@ -198,6 +239,7 @@ impl Model {
             && ([InsuranceStatus::Stopped, InsuranceStatus::Terminated].contains(&insured.status)
                 || self.outranks(named.insurance, &insured))
             && self.office_for(person, named.area) != insured.area
+            && !self.must_move(person, named)
             && self.open_relations(person).len() <= MAX_RELEASES_PER_STEP
     }
 
@@ -235,6 +277,15 @@ impl Model {
             .add_if(insured.status == status && insured.life.provisional.is_none(), Refusal::StatusUnchanged);
         reasons.check()?;
         self.confirm_enrolment(person);
+        if self.rule_level >= level::GAPS_KEEP_RELATIONS && insured.insurance == Insurance::Employee {
+            use InsuranceStatus::{Arrears, Frozen, Normal, Stopped};
+            self.insured_mut(person).life.gap_since = match (insured.status, status) {
+                (Normal, Stopped | Arrears) => Some(self.now),
+                (Frozen, Stopped | Arrears) => insured.life.gap_since.or(Some(self.now)),
+                (Normal, _) | (_, Normal) => None,
+                _ => insured.life.gap_since,
+            };
+        }
         let insured = self.insured_mut(person);
         insured.status = status;
         if status == InsuranceStatus::Normal {

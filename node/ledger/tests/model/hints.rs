@@ -111,6 +111,16 @@ impl Model {
             (Call::ReviseBill(params), Refusal::NotCovered) => {
                 Some(missing(self.plan_revision(caller, params).ok()?.1))
             }
+            (Call::ReviseBill(params), Refusal::PremiumPaid | Refusal::PremiumDiffers) => {
+                let Caller::Agency(area) = *caller else { panic!("only insurers get here") };
+                let last = self.last_payment((ledger::state::Issuer::Insurers(area.province()), params.bill));
+                self.tariff_hint(self.counts_as(area), params, last)
+            }
+            (
+                Call::ReduceQuota(ReduceQuota { relation, .. })
+                | Call::RecallImport(RecallImport { relation, .. }),
+                Refusal::MoneyRetained,
+            ) => self.retained_until(self.relations[relation].donor),
             (Call::PayPremium(params), Refusal::PremiumDiffers) => {
                 match self.tariff(self.insured(params.beneficiary).area, params.premium, params.year) {
                     Tariff::Exactly(amount) => Some(Hint::Exactly(amount)),
@@ -140,10 +150,12 @@ impl Model {
             (Call::ConfirmSpend(ConfirmSpend { hold, .. }), Refusal::HoldExceeded) => {
                 Some(Hint::AtMost(self.holds[hold].amount))
             }
-            (
-                Call::Refund(Refund { payment, .. }) | Call::Recover(Recover { payment, .. }),
-                Refusal::RefundExceedsPayment,
-            ) => at_most(refundable(&self.payments[payment])),
+            (Call::Refund(Refund { payment, .. }), Refusal::RefundExceedsPayment) => {
+                at_most(refundable(&self.payments[payment]))
+            }
+            (Call::Recover(Recover { payment, .. }), Refusal::RefundExceedsPayment) => {
+                at_most(self.recoverable(&self.payments[payment]))
+            }
             (Call::Payout(Payout { person, reason, .. }), Refusal::PayoutExceedsBalance) => {
                 match (self.removable(*person), reason) {
                     (1.., PayoutReason::Estate) => Some(Hint::Exactly(fen(self.removable(*person)))),

@@ -33,6 +33,8 @@ pub struct LifeFacts {
     pub is_key_freed: bool,
     pub lost: Vec<LostId>,
     pub undone_joins: Vec<UndoneJoin>,
+    pub gap_since: Option<ledger::Stamp>,
+    pub account_stop: Option<ledger::state::Suspension>,
 }
 
 /// Replaces each person that a caller and a call name, except for the ids that `ReplaceId` and `FreeId` give and take.
@@ -108,8 +110,8 @@ impl Model {
                 vec![donor]
             }
             PrioritySet { beneficiary } => vec![beneficiary],
-            Suspended { party: Party::Person(person) }
-            | SuspensionLifted { party: Party::Person(person) } => vec![person],
+            Suspended { party: Party::Person(person), .. }
+            | SuspensionLifted { party: Party::Person(person), .. } => vec![person],
             PersonEnrolled { person, .. } | PersonMoved { person, .. } | TransferApplied { person, .. } => {
                 vec![person]
             }
@@ -191,7 +193,7 @@ impl Model {
                 self.credited(absorbed) + self.credited(survivor) > Fen::MAX.get(),
                 Refusal::AmountOverflow,
             );
-            reasons.add_if(self.insured(absorbed).suspended.is_some(), Refusal::PersonSuspended);
+            reasons.add_if(self.insured(absorbed).is_suspended(), Refusal::PersonSuspended);
             reasons.check()?;
             events = self.join(at, absorbed, survivor);
         } else {

@@ -2,10 +2,10 @@
 
 use super::refunds::refundable;
 use super::{Model, PaymentRecord, Reasons, RememberedRequest, RuleResult, level};
-use ledger::command::{Invoice, Premium};
+use ledger::command::Invoice;
 use ledger::decision::Original;
 use ledger::state::Payee;
-use ledger::{Caller, Event, Institution, PaymentId, Person, Position, Reference, Refusal, RequestId};
+use ledger::{Caller, Event, Institution, PaymentId, Position, Reference, Refusal, RequestId};
 use std::collections::BTreeSet;
 
 /// The most payments that are found by one reference.
@@ -95,7 +95,15 @@ impl Model {
         let mut refunds: Vec<_> = self.listed_refunds.iter().map(|id| &self.refunds[id]).collect();
         refunds.retain(|refund| refund.payment == payment);
         let is_recovered = refunds.iter().any(|refund| refund.recovery.is_some() && !refund.undone);
-        self.rule_level >= level::BILLS_STAY_TAKEN && (is_recovered || refunds.len() > MAX_REFUNDS_PER_BILL)
+        let has_replaced =
+            self.revised_bill(payment).is_some_and(|key| self.replaced_recoveries.contains_key(&key));
+        self.rule_level >= level::BILLS_STAY_TAKEN
+            && (is_recovered || has_replaced || self.has_too_many_refunds(payment))
+    }
+
+    pub(super) fn has_too_many_refunds(&self, payment: PaymentId) -> bool {
+        self.listed_refunds.iter().filter(|id| self.refunds[id].payment == payment).count()
+            > MAX_REFUNDS_PER_BILL
     }
 
     /// The refunds of a payment that rules look at, the newest first.
@@ -104,20 +112,11 @@ impl Model {
         refunds.take(MAX_REFUNDS_PER_BILL).copied().collect()
     }
 
-    /// True if a recovery keeps the issuer from cancelling or raising a payment.
+    /// True if a recovery keeps the issuer from cancelling or raising a payment, which it does at level 8.
     pub(super) fn has_standing_recovery(&self, payment: PaymentId) -> bool {
         let mut refunds = self.recent_refunds(payment).into_iter().map(|id| &self.refunds[&id]);
-        self.rule_level >= level::RECOVERIES_STAND
+        (level::RECOVERIES_STAND..level::RECOVERIES_ARE_DEDUCTED).contains(&self.rule_level)
             && refunds.any(|refund| refund.recovery.is_some() && !refund.undone)
-    }
-
-    /// The payment of a premium, under any id of the person.
-    pub(super) fn premium_paid(&self, person: Person, premium: Premium, year: u16) -> Option<PaymentId> {
-        let person = self.first_id(person);
-        [person]
-            .iter()
-            .chain(&self.insured(person).life.joined)
-            .find_map(|id| self.premiums.get(&(*id, premium, year)).copied())
     }
 
     /// The payments with this reference that have something left to refund.

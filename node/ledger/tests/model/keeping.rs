@@ -189,7 +189,7 @@ impl Model {
         Event::AccountDebited { person, area, amount, reason, reference, available }
     }
 
-    fn areas_of(&self, person: Person) -> Areas {
+    pub(super) fn areas_of(&self, person: Person) -> Areas {
         let RecordedAreas { insurance, account } = self.insured(person).recorded_areas;
         Areas { insurance, account: account.unwrap_or(insurance) }
     }
@@ -205,6 +205,7 @@ impl Model {
         for (person, left) in areas_of_everybody {
             if self.areas_of(person) != left {
                 self.moves.push((at, (person, left)));
+                self.follow_stop(person, left);
                 if self.rule_level >= level::MOVE_TIMES {
                     self.move_times.insert(at, self.now);
                 }

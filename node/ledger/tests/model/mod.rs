@@ -23,11 +23,13 @@ mod holds;
 mod ids;
 mod invoices;
 mod keeping;
-mod level;
+pub mod level;
 mod mergers;
+pub mod money_laws;
 mod obligations;
 mod persons;
 mod pockets;
+mod premiums;
 mod quotas;
 mod reasons;
 mod records;
@@ -39,9 +41,11 @@ mod retention;
 mod revisions;
 mod rights;
 mod spending;
+mod suspensions;
 mod terms;
 mod tick;
 mod transfers;
+mod undoing;
 mod verbs;
 mod wrong_ids;
 
@@ -113,6 +117,11 @@ pub struct RecordedAreas {
 }
 
 impl Insured {
+    /// True if the person or the account is suspended.
+    pub fn is_suspended(&self) -> bool {
+        self.suspended.or(self.life.account_stop).is_some()
+    }
+
     /// True if the insurance is neither terminated nor ended by death.
     pub fn is_insured(&self) -> bool {
         !matches!(self.status, InsuranceStatus::Terminated | InsuranceStatus::Deceased)
@@ -152,6 +161,8 @@ pub struct Relation {
     pub counter: Counter,
     /// The months before the last one in which direct aid was used, as far as the ledger keeps their use.
     pub months: Vec<Month>,
+    /// The money that has gone to the donor without being taken back, from level 9 on.
+    pub reclaimable: Option<u64>,
 }
 
 /// The start and the end of each opening of an area, in the order in which they were set.
@@ -213,6 +224,9 @@ pub struct Model {
     pub payments: BTreeMap<PaymentId, PaymentRecord>,
     pub refunds: BTreeMap<RefundId, RefundRecord>,
     pub premiums: BTreeMap<(Person, Premium, u16), PaymentId>,
+    pub further_premiums: BTreeMap<(Person, Premium, u16), Vec<PaymentId>>,
+    /// The recoveries of the payments of a bill that a later one has replaced.
+    pub replaced_recoveries: BTreeMap<(ledger::state::Issuer, Reference), ledger::state::Recoveries>,
     /// The payment or hold that was the last to take an institution's bill.
     pub billed: BTreeMap<(Institution, Reference), Position>,
     /// The highest revision of each bill, with its last payment.
@@ -222,7 +236,7 @@ pub struct Model {
     pub export_files: BTreeMap<(Caller, ledger::id::FileDigest), Stamp>,
     pub activations: BTreeMap<u16, ledger::state::Activation>,
     pub person_keys: Option<Vec<ledger::id::KeyFingerprint>>,
-    pub caught_up: BTreeMap<Province, Position>,
+    pub catch_up: BTreeMap<Province, ledger::state::CatchUp>,
     pub lost_bills: BTreeMap<(ledger::Institution, ledger::Reference), Stamp>,
     pub cases: BTreeMap<CaseId, CaseRecord>,
     pub portability: BTreeMap<Position, PortabilityRecord>,
@@ -281,13 +295,15 @@ impl Model {
             payments: BTreeMap::new(),
             refunds: BTreeMap::new(),
             premiums: BTreeMap::new(),
+            further_premiums: BTreeMap::new(),
+            replaced_recoveries: BTreeMap::new(),
             billed: BTreeMap::new(),
             revisions: BTreeMap::new(),
             exports: BTreeMap::new(),
             export_files: BTreeMap::new(),
             activations: BTreeMap::new(),
             person_keys: None,
-            caught_up: BTreeMap::new(),
+            catch_up: BTreeMap::new(),
             lost_bills: BTreeMap::new(),
             cases: BTreeMap::new(),
             portability: BTreeMap::new(),

@@ -1,9 +1,9 @@
 //! Persons and their accounts: credits, wallets, payouts, moves and suspensions.
 
 use super::{Model, Pocket, Reasons, RuleResult, fen, level};
-use ledger::command::{Insurance, InsuranceStatus, Party, PayoutReason, SuspensionReason, Termination};
-use ledger::state::{CaseState, Suspension};
-use ledger::{Area, Caller, CaseId, Event, FileNumber, Institution, Person, Reference, Refusal};
+use ledger::command::{Insurance, InsuranceStatus, PayoutReason, Termination};
+use ledger::state::CaseState;
+use ledger::{Area, CaseId, Event, FileNumber, Institution, Person, Reference, Refusal};
 
 impl Model {
     /// The person's transfer, if its balance was sent and not received.
@@ -88,7 +88,7 @@ impl Model {
         };
         reasons.add_if(!fits, Refusal::PayoutNotAllowed);
         reasons.add_if(
-            self.rule_level >= level::SUSPENSION_BLOCKS_MONEY && insured.suspended.is_some(),
+            self.rule_level >= level::SUSPENSION_BLOCKS_MONEY && insured.is_suspended(),
             Refusal::PersonSuspended,
         );
         let available = self.removable(person);
@@ -125,64 +125,14 @@ impl Model {
         Ok(events)
     }
 
-    /// The caller who has suspended a party, if that is known.
-    pub(super) fn suspended_by(&self, party: Party) -> Option<Caller> {
-        match party {
-            Party::Person(person) => self.persons.get(&person)?.suspended?.by,
-            Party::Institution(institution) => self.institutions.get(&institution)?.suspended?.by,
-        }
-    }
-
     /// True if an institution is suspended, and gets no money under the rules in force.
     pub(super) fn is_barred_from_payment(&self, institution: Institution) -> bool {
         self.rule_level >= level::SUSPENSION_BLOCKS_MONEY
             && self.institutions.get(&institution).is_some_and(|institution| institution.suspended.is_some())
     }
 
-    /// The suspension of a party.
-    fn suspension(&mut self, party: Party) -> Result<&mut Option<Suspension>, Refusal> {
-        match party {
-            Party::Person(person) => self
-                .persons
-                .get_mut(&person)
-                .map(|insured| &mut insured.suspended)
-                .ok_or(Refusal::PersonUnknown),
-            Party::Institution(institution) => self
-                .institutions
-                .get_mut(&institution)
-                .map(|institution| &mut institution.suspended)
-                .ok_or(Refusal::InstitutionUnknown),
-        }
-    }
-
     /// True if the rules in force have this form of a case number. Only plain ones are older than level 4.
     pub fn accepts_file_number(&self, file: FileNumber) -> bool {
         self.rule_level >= level::OFFICIAL_FILE_NUMBERS || !file.as_str().ends_with('号')
-    }
-
-    pub(super) fn suspend(
-        &mut self,
-        caller: &Caller,
-        party: Party,
-        reason: SuspensionReason,
-        file: FileNumber,
-    ) -> RuleResult {
-        let since = self.now;
-        let by = (self.rule_level >= level::SUSPENSION_BLOCKS_MONEY).then_some(*caller);
-        let slot = self.suspension(party)?;
-        if slot.is_some() {
-            return Err(Refusal::AlreadySuspended);
-        }
-        *slot = Some(Suspension { reason, file, since, by });
-        Ok(vec![Event::Suspended { party }])
-    }
-
-    pub(super) fn lift_suspension(&mut self, party: Party) -> RuleResult {
-        let slot = self.suspension(party)?;
-        if slot.is_none() {
-            return Err(Refusal::NotSuspended);
-        }
-        *slot = None;
-        Ok(vec![Event::SuspensionLifted { party }])
     }
 }

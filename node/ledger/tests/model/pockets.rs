@@ -44,6 +44,13 @@ impl Model {
             let left = self.pocket(from).checked_sub(amount).expect("nobody pays what is not there");
             self.pockets.insert(from, left);
             self.pockets.insert(to, self.pocket(to) + amount);
+            if let (
+                Pocket::Quota(relation) | Pocket::HeldLeg(_, relation) | Pocket::Spent(_, Some(relation)),
+                Pocket::Available(_) | Pocket::Returning(..) | Pocket::Transit(_),
+            ) = (from, to)
+            {
+                self.change_reclaimable(relation, amount.cast_signed());
+            }
             if let (Pocket::Quota(relation), Pocket::Available(_)) = (from, to) {
                 self.note_release(relation, amount);
             }

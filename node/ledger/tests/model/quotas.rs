@@ -185,7 +185,7 @@ impl Model {
         reasons.add_if(amount > self.unused(id), Refusal::QuotaExceeded);
         reasons.check()?;
         let donor = relation.donor;
-        self.move_money(amount, Pocket::Quota(id), Pocket::Available(donor));
+        self.take_back_quota(id, amount)?;
         self.cap_imported_quota(id);
         let unused = fen(self.unused(id));
         let available = fen(self.available(donor));

@@ -53,7 +53,7 @@ impl Reasons {
     /// Notes the same reasons, except for a closed wallet.
     pub fn check_unrestricted(&mut self, insured: &Insured) {
         self.check_insured(insured);
-        self.add_if(insured.suspended.is_some(), Refusal::PersonSuspended);
+        self.add_if(insured.is_suspended(), Refusal::PersonSuspended);
     }
 
     /// Notes the reasons for which a donor cannot freeze more money.

@@ -89,7 +89,9 @@ impl Model {
         let payment = self.payments[&id].clone();
         let mut order: Vec<Part> = (0..payment.legs.len()).map(Part::Leg).collect();
         order.insert(if payment.own_first { 0 } else { order.len() }, Part::Own);
-        order.push(Part::Cash);
+        if may_refill || self.rule_level < level::RECOVERIES_ARE_DEDUCTED {
+            order.push(Part::Cash);
+        }
         let mut remaining = amount;
         let mut cash = 0;
         let mut own = None;
@@ -148,11 +150,7 @@ impl Model {
         if !legs.is_empty() && is_aid_refunded(&payment) {
             self.tally_count(&payment, Side::Refunded);
         }
-        if let Payee::Premium(premium, year) = payment.payee
-            && refundable(&payment) == 0
-        {
-            self.premiums.remove(&(payment.beneficiary, premium, year));
-        }
+        self.note_premium(id);
         let late = self.now >= one_year_later(payment.at);
         let cash = fen(cash);
         Event::Refunded {
@@ -259,7 +257,7 @@ impl Model {
 
     /// If a retained part of a refund is taken from the account although its quota goes on, the share of it that
     /// is still in the quota.
-    fn rest_in_quota(&self, refund: RefundId, id: RelationId) -> Option<u64> {
+    pub(super) fn rest_in_quota(&self, refund: RefundId, id: RelationId) -> Option<u64> {
         let relation = &self.relations[&id];
         let mut parts = self.retained(relation.donor);
         let part = parts.find(|part| part.refund == refund && part.relation == Some(id))?;
@@ -318,7 +316,13 @@ impl Model {
         })
     }
 
-    pub(super) fn undo_refund(&mut self, at: Position, caller: &Caller, id: RefundId) -> RuleResult {
+    pub(super) fn undo_refund(
+        &mut self,
+        at: Position,
+        caller: &Caller,
+        id: RefundId,
+        is_revision: bool,
+    ) -> RuleResult {
         let first = self.refunds[&id].clone();
         if first.undone {
             return Ok(vec![]);
@@ -339,20 +343,26 @@ impl Model {
             return Err(Refusal::InstitutionSuspended);
         }
         let slot = match payment.payee {
-            Payee::Premium(premium, year) if refundable(&payment) == 0 => {
+            Payee::Premium(premium, year)
+                if refundable(&payment) == 0 || self.rule_level >= level::TARIFFS_BIND =>
+            {
                 Some((payment.beneficiary, premium, year))
             }
             _ => None,
         };
-        let taken = slot
-            .is_some_and(|(person, premium, year)| self.premium_paid(person, premium, year).is_some())
-            || refundable(&payment) == 0
-                && payee(&payment).is_some_and(|institution| {
-                    let last = self.last_payments_of_bill(institution, payment.invoice.as_deref());
-                    !self.bill_claims(institution, payment.invoice.as_deref()).is_empty()
-                        || last.into_iter().any(|other| other != first.payment && self.stays_recovered(other))
-                });
-        if taken || !self.can_be_debited_again(id) {
+        let taken = slot.is_some_and(|(person, premium, year)| {
+            self.premiums_paid(person, premium, year).iter().any(|other| *other != first.payment)
+        }) || refundable(&payment) == 0
+            && payee(&payment).is_some_and(|institution| {
+                let last = self.last_payments_of_bill(institution, payment.invoice.as_deref());
+                !self.bill_claims(institution, payment.invoice.as_deref()).is_empty()
+                    || last.into_iter().any(|other| other != first.payment && self.stays_recovered(other))
+            });
+        let is_allowed = self.rule_level < level::QUOTA_BOUNDS_UNDOING
+            || self.has_been_given(id)
+                && self.may_undo_now(caller, id)
+                && (is_revision || self.follows_revision(calling_institution.is_some(), id));
+        if taken || !is_allowed || !self.can_be_debited_again(id) {
             return Err(Refusal::ReversalImpossible);
         }
         let was_refunded = is_aid_refunded(&payment);
@@ -370,6 +380,12 @@ impl Model {
         }
         let rests: Vec<(RelationId, u64)> =
             quotas.iter().filter_map(|quota| Some((*quota, self.rest_in_quota(id, *quota)?))).collect();
+        let mut from_donors = Vec::from_iter(
+            first.legs.iter().map(|part| (payment.legs[usize::from(part.leg_index)].relation, part)),
+        );
+        from_donors.retain(|(relation, part)| !self.comes_from_quota(id, *relation, part));
+        // The retention still tells what an older relation may reclaim.
+        from_donors.iter().for_each(|(relation, _)| self.change_reclaimable(*relation, 0));
         self.drop_retained(id);
         for &(relation, rest) in rests.iter().filter(|(_, rest)| *rest > 0) {
             // The money passes through the payment, because other retained money stays where it is.
@@ -385,6 +401,9 @@ impl Model {
                 unused,
                 available: fen(self.available(donor)),
             });
+        }
+        for (relation, part) in from_donors {
+            self.change_reclaimable(relation, -part.amount.get().cast_signed());
         }
         for part in &first.legs {
             let leg_index = usize::from(part.leg_index);
@@ -438,9 +457,7 @@ impl Model {
         self.add_refunded(first.payment, Part::Cash, -i128::from(first.cash.get()));
         self.payments.get_mut(&first.payment).expect("known").reinstated = true;
         self.refunds.get_mut(&id).expect("known").undone = true;
-        if let Some(slot) = slot {
-            self.premiums.insert(slot, first.payment);
-        }
+        self.note_premium(first.payment);
         let payment = self.payments[&first.payment].clone();
         if let Some(institution) = payee(&payment) {
             self.claim_bill(institution, payment.invoice.as_deref(), first.payment.0);
@@ -528,12 +545,13 @@ impl Model {
                 Event::Refunded { refund, payment, .. } => {
                     if matches!(caller, Caller::Institution(_))
                         && !self.refunds[refund].undone
-                        && self.has_standing_recovery(*payment)
+                        && (self.has_standing_recovery(*payment) || self.is_recovered_since(*refund))
                     {
                         return Err(Refusal::BillRecovered);
                     }
                     let is_cancelled = self.payments[payment].cancellations.iter().any(may_be_done);
-                    let undone = if is_cancelled { vec![] } else { self.undo_refund(at, caller, *refund)? };
+                    let undone =
+                        if is_cancelled { vec![] } else { self.undo_refund(at, caller, *refund, false)? };
                     refund_stays = undone.is_empty();
                     undone
                 }
@@ -546,6 +564,12 @@ impl Model {
         let found = if undone.is_empty() { Original::NoEffect } else { Original::Undone };
         undone.push(Event::Reversed { original, found });
         Ok(undone)
+    }
+
+    fn is_recovered_since(&self, refund: RefundId) -> bool {
+        let stands = |id: &RefundId| self.refunds[id].recovery.is_some() && !self.refunds[id].undone;
+        self.rule_level >= level::RECOVERIES_STAND
+            && self.recent_refunds(self.refunds[&refund].payment).iter().any(|id| *id > refund && stands(id))
     }
 
     pub(super) fn reverse_settlement(&mut self, at: Position, payment: PaymentId) -> Vec<Event> {

@@ -154,7 +154,9 @@ impl Model {
         let before = (!enrolled.is_empty()).then(|| self.clone());
         for (person, named) in enrolled {
             let named = named.expect("checked");
+            let left = self.persons.contains_key(&person).then(|| self.areas_of(person));
             events.extend(self.enrol(at, caller, person, named.insurance, self.office(named.area), false)?);
+            left.into_iter().for_each(|left| self.follow_stop(person, left));
             self.apply_mergers();
             events.push(Event::EnrolledProvisionally { person });
             self.insured_mut(person).life.provisional = Some(at);
@@ -215,7 +217,9 @@ impl Model {
         let mut reasons = Reasons::new();
         reasons.add_if(since > self.now.day(), Refusal::DateInFuture);
         self.check_not_suspended(&mut reasons, donor);
-        self.check_not_suspended(&mut reasons, beneficiary);
+        if self.persons.get(&beneficiary).is_some_and(|insured| self.receiving(insured).is_suspended()) {
+            self.check_not_suspended(&mut reasons, beneficiary);
+        }
         self.check_relation(&mut reasons, &params, Consent::Earlier, None)?;
         reasons.check()?;
         let mut events = self.add_proposal(at, caller, &params);
@@ -268,6 +272,7 @@ impl Model {
             direct: direct.map(|limits| DirectAid { limits, month: self.now.month() }),
             counter: Counter { proposed: as_agency(caller), ..Counter::default() },
             months: vec![],
+            reclaimable: None,
         };
         self.relations.insert(relation, record);
         events.push(Event::RelationProposed { relation, donor, beneficiary });
@@ -350,6 +355,7 @@ impl Model {
             && insured.is_insured()
             && insured.transfer.is_none()
             && insured.releasing.is_none();
+        let frozen = self.retained_in_quota(id).min(self.unused(id));
         let mut returned;
         let mut late = None;
         // An expired quota belongs to the donor already.
@@ -370,7 +376,15 @@ impl Model {
             self.offers.get_mut(&offer).expect("known").state = OfferState::Released;
         }
         self.relation_mut(id).phase = RelationPhase::Released(cause);
-        let mut events = vec![Event::RelationReleased { relation: id, returned: fen(returned), cause }];
+        let is_named =
+            self.rule_level >= level::RELEASE_NAMES_RETAINED && frozen > 0 && self.is_outside(donor);
+        let parts =
+            self.retained(donor).filter(|part| is_named && part.relation == Some(id) && part.in_account > 0);
+        let retained = parts.map(|part| part.until).max();
+        let retained =
+            retained.map(|until| Box::new(ledger::decision::Retained { amount: fen(frozen), until }));
+        let returned = fen(returned - if is_named { frozen } else { 0 });
+        let mut events = vec![Event::RelationReleased { relation: id, returned, cause, retained }];
         if let Some((returns, amount)) = late.filter(|(_, amount)| *amount > 0) {
             events.push(Event::ReturnDelayed { relation: id, amount: fen(amount), returns });
         }

@@ -2,6 +2,7 @@
 
 use super::{Model, RuleResult};
 use ledger::rules::{ReportCaughtUp, ReportExport, ReportLostBill, SetPersonKeys};
+use ledger::state::CatchUp;
 use ledger::{Caller, Position, Refusal, Stamp};
 
 impl Model {
@@ -40,14 +41,23 @@ impl Model {
         Ok(Vec::new())
     }
 
-    pub(super) fn report_caught_up(&mut self, at: Position, params: &ReportCaughtUp) -> RuleResult {
+    pub(super) fn report_caught_up(
+        &mut self,
+        at: Position,
+        caller: &Caller,
+        params: &ReportCaughtUp,
+    ) -> RuleResult {
         if !self.provinces.contains_key(&params.province) {
             return Err(Refusal::ProvinceUnknown);
         }
-        match params.withdrawn {
-            true => self.caught_up.remove(&params.province),
-            false => self.caught_up.insert(params.province, at),
+        let before = self.catch_up.get(&params.province).copied().unwrap_or_default();
+        let after = match caller {
+            Caller::Institution(_) => CatchUp { has_files: true, ..before },
+            _ if params.withdrawn => CatchUp { withdrawn_at: Some(self.now), ..CatchUp::default() },
+            _ if before.has_files || params.no_files => CatchUp { reported: Some(at), ..CatchUp::default() },
+            _ => return Err(Refusal::TillsNotEntered),
         };
+        self.catch_up.insert(params.province, after);
         Ok(Vec::new())
     }
 

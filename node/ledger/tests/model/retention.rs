@@ -82,7 +82,11 @@ impl Model {
             })
         };
         let is_first = matches!(payment.cancellations[..], [only] if only.number.is_none() && !only.reversed);
-        is_first && is_in_doubt(payment) && payment.cancelled_by.is_some_and(is_retained)
+        is_first
+            && is_in_doubt(payment)
+            && payment
+                .cancelled_by
+                .is_some_and(|refund| is_retained(refund) && self.follows_revision(true, refund))
     }
 
     /// The persons who have the parts of a refund, each with the relation, the amount and its destination.

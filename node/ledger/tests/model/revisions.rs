@@ -1,16 +1,19 @@
 //! Bills whose issuers say what should stand.
 
 use super::cancellations::may_be_done;
+use super::records::RefundRecord;
 use super::refunds::refundable;
 use super::retention::is_in_doubt;
 use super::spending::{Demand, Split, settled, usage};
-use super::{Model, PaymentRecord, Reasons, RuleResult, fen};
+use super::{Model, PaymentRecord, Reasons, RuleResult, fen, level};
 use ledger::command::{InstitutionKind, Insurance, Invoice, Premium};
 use ledger::rules::ReviseBill;
-use ledger::state::{Issuer, Payee, Use};
+use ledger::state::{Issuer, Payee, Recoveries, Use};
 use ledger::{Caller, Event, MedType, PaymentId, Position, RefundId, Refusal};
 
-fn issuer(caller: &Caller) -> Issuer {
+pub type BillKey = (Issuer, ledger::Reference);
+
+pub fn issuer(caller: &Caller) -> Issuer {
     match *caller {
         Caller::Institution(institution) => Issuer::Institution(institution),
         Caller::Agency(area) => Issuer::Insurers(area.province()),
@@ -33,17 +36,72 @@ impl Model {
         legs.map(|leg| leg.amount.get() - leg.refunded.get()).sum()
     }
 
-    fn revised_payment(&self, caller: &Caller, params: &ReviseBill) -> Option<PaymentId> {
-        let claimed = match *caller {
-            Caller::Institution(institution) => {
-                self.billed.get(&(institution, params.bill)).copied().map(PaymentId)
-            }
-            _ => None,
+    pub fn last_payment(&self, key @ (issuer, bill): BillKey) -> Option<PaymentId> {
+        let claimed = match issuer {
+            Issuer::Institution(institution) => self.billed.get(&(institution, bill)).copied().map(PaymentId),
+            Issuer::Insurers(_) => None,
         };
         let has_bill = |id: &PaymentId| {
-            self.payments.get(id).and_then(|payment| payment.invoice.as_ref()?.bill) == Some(params.bill)
+            self.payments.get(id).and_then(|payment| payment.invoice.as_ref()?.bill) == Some(bill)
         };
-        claimed.filter(has_bill).or_else(|| self.revisions.get(&(issuer(caller), params.bill))?.1)
+        claimed.filter(has_bill).or_else(|| self.revisions.get(&key)?.1)
+    }
+
+    /// The bill of a payment, if it has revisions. A premium from the app may have the number of an insurer's bill.
+    pub(super) fn revised_bill(&self, id: PaymentId) -> Option<BillKey> {
+        let payment = &self.payments[&id];
+        let bill = payment.invoice.as_ref()?.bill?;
+        let key = match payment.payee {
+            Payee::Institution(institution, _) => (Issuer::Institution(institution), bill),
+            Payee::Premium(..) => {
+                let key = (Issuer::Insurers(payment.area.province()), bill);
+                let last =
+                    self.last_payment(key).filter(|last| *last >= id).map(|last| &self.payments[&last])?;
+                ((last.beneficiary, last.payee) == (payment.beneficiary, payment.payee)).then_some(key)?
+            }
+        };
+        self.revisions.contains_key(&key).then_some(key)
+    }
+
+    /// The recoveries that a bill's revisions deduct.
+    pub(super) fn recoveries(&self, key: BillKey) -> Option<Recoveries> {
+        let last = self.last_payment(key).filter(|_| self.rule_level >= level::RECOVERIES_ARE_DEDUCTED)?;
+        let mut found = self.replaced_recoveries.get(&key).copied();
+        let refunds = self.recent_refunds(last).into_iter().rev().map(|id| &self.refunds[&id]);
+        let refunds = Vec::from_iter(refunds.filter(|refund| !refund.undone && refund.undoes.is_none()));
+        let aid = |refund: &RefundRecord| refund.legs.iter().map(|part| part.amount.get()).sum::<u64>();
+        // The payment's history is played again.
+        let mut net = self.aid(Some(last)) + refunds.iter().copied().map(aid).sum::<u64>();
+        for refund in refunds {
+            if refund.recovery.is_some() {
+                let earlier = found.map_or(0, |found| found.sum.get());
+                found = Some(Recoveries { sum: fen(earlier + aid(refund)), ceiling: fen(net + earlier) });
+            }
+            net -= aid(refund);
+        }
+        found
+    }
+
+    /// What the donors are to pay after a revision.
+    fn wanted(&self, caller: &Caller, params: &ReviseBill) -> u64 {
+        self.recoveries((issuer(caller), params.bill)).map_or(params.amount.get(), |recoveries| {
+            params.amount.min(recoveries.ceiling).get().saturating_sub(recoveries.sum.get())
+        })
+    }
+
+    /// A bill's aid before recoveries.
+    fn stated(&self, key: BillKey) -> u64 {
+        let recovered = self.recoveries(key).map_or(0, |recoveries| recoveries.sum.get());
+        match self.aid(self.last_payment(key)) {
+            0 => recovered.min(self.revisions[&key].0.amount.get()),
+            net => net + recovered,
+        }
+    }
+
+    fn bill_revised(&self, key: BillKey) -> Event {
+        let aid = self.stated(key);
+        let recovered = Some(fen(aid - self.aid(self.last_payment(key)))).filter(|part| !part.is_zero());
+        Event::BillRevised { revision: self.revisions[&key].0.revision, aid: fen(aid), recovered }
     }
 
     pub(super) fn revise_bill(
@@ -54,8 +112,9 @@ impl Model {
         sent: &ledger::Call,
     ) -> RuleResult {
         let key = (issuer(caller), params.bill);
-        let last = self.revised_payment(caller, params);
-        let wanted = params.amount.get();
+        let last = self.last_payment((issuer(caller), params.bill));
+        let wanted = self.wanted(caller, params);
+        let recoveries = self.recoveries(key);
         let standing = self.aid(last);
         self.check_identity_of_bill(caller, params, last, sent)?;
         let is_recovered = last.is_some_and(|id| self.has_standing_recovery(id));
@@ -63,11 +122,17 @@ impl Model {
         if let Some((known, _)) =
             self.revisions.get(&key).filter(|(known, _)| known.revision >= params.revision)
         {
-            let would_differ = wanted != standing && (params.exact || known.amount != params.amount);
+            let would_differ =
+                params.amount.get() != self.stated(key) && (params.exact || known.amount != params.amount);
             refuse_if(known.revision == params.revision && would_differ, Refusal::BillDiffers)?;
-            return Ok(vec![Event::BillRevised { revision: known.revision, aid: fen(standing) }]);
+            return Ok(vec![self.bill_revised(key)]);
         }
         refuse_if(is_recovered && wanted > standing, Refusal::BillRecovered)?;
+        let is_exact = params.exact || params.premium.is_some();
+        refuse_if(
+            is_exact && recoveries.is_some_and(|found| params.amount > found.ceiling),
+            Refusal::BillRecovered,
+        )?;
         refuse_if(self.is_in_other_hands(caller, params, last), Refusal::BillPaid)?;
 
         let mut events = vec![];
@@ -82,11 +147,13 @@ impl Model {
         }
         let last = Some(PaymentId(at)).filter(|new| self.payments.contains_key(new)).or(last);
         self.revisions.insert(key, (params.clone(), last));
+        self.replaced_recoveries
+            .extend(recoveries.filter(|_| last == Some(PaymentId(at))).map(|found| (key, found)));
 
         let aid = self.aid(last);
-        let least = if params.exact || params.premium.is_some() { wanted } else { standing.min(wanted) };
+        let least = if is_exact { wanted } else { standing.min(wanted) };
         assert!((least..=wanted).contains(&aid), "{params:?} leads from {standing} to {aid}");
-        events.push(Event::BillRevised { revision: params.revision, aid: fen(aid) });
+        events.push(self.bill_revised(key));
         Ok(events)
     }
 
@@ -123,13 +190,15 @@ impl Model {
         let Caller::Institution(institution) = *caller else { return false };
         let invoice = invoice(params);
         let is_barred = |id: PaymentId| {
-            self.payments[&id].cancellations.iter().any(may_be_done) || self.stays_recovered(id)
+            let deducts = Some(id) == last && self.rule_level >= level::RECOVERIES_ARE_DEDUCTED;
+            self.payments[&id].cancellations.iter().any(may_be_done)
+                || if deducts { self.has_too_many_refunds(id) } else { self.stays_recovered(id) }
         };
         self.bill_claims(institution, Some(&invoice)).into_iter().any(|claim| Some(PaymentId(claim)) != last)
             || last
                 .map(|id| &self.payments[&id])
                 .is_some_and(|paid| paid.own.amount != paid.own.refunded || is_in_doubt(paid))
-            || params.amount.get() > self.aid(last)
+            || self.wanted(caller, params) > self.aid(last)
                 && self.last_payments_of_bill(institution, Some(&invoice)).into_iter().any(is_barred)
     }
 
@@ -141,12 +210,19 @@ impl Model {
         last: Option<PaymentId>,
     ) -> RuleResult {
         let standing = self.aid(last);
+        let wanted = self.wanted(caller, params);
+        let mut against = Reasons::new();
+        if let (&Caller::Agency(area), level::TARIFFS_BIND.., Some(_)) = (caller, self.rule_level, last) {
+            self.check_tariff(&mut against, self.counts_as(area), params, last, wanted);
+        }
         let mut refunds =
             last.into_iter().flat_map(|id| self.recent_refunds(id)).map(|id| (id, &self.refunds[&id]));
         if let Some((id, refund)) = refunds.find(|(_, refund)| !refund.undone && refund.undoes.is_none())
             && refund.own.is_none()
-            && standing + refund.amount.get() - refund.cash.get() == params.amount.get()
-            && let Ok(events) = self.undo_refund(at, caller, id)
+            && refund.recovery.is_none()
+            && standing + refund.amount.get() - refund.cash.get() == wanted
+            && against.check().is_ok()
+            && let Ok(events) = self.undo_refund(at, caller, id, true)
             && !events.is_empty()
         {
             return Ok(events);
@@ -156,16 +232,14 @@ impl Model {
         refuse_if(split.cash > 0 && (params.exact || params.premium.is_some()), Refusal::NotCovered)?;
         let mut events = vec![];
         if let Some(id) = last.filter(|id| refundable(&self.payments[id]) > 0) {
-            if params.amount.get() - split.cash <= standing {
+            if wanted - split.cash <= standing {
                 return Ok(events);
             }
             refuse_if(self.is_past_refund_deadline(&self.payments[&id]), Refusal::RefundTooLate)?;
             events.push(self.post_refund(at, id, refundable(&self.payments[&id])));
         }
         let legs = self.pay(PaymentId(at), payment, &split, None);
-        if let Some(premium) = params.premium {
-            self.premiums.insert((params.beneficiary, premium, params.year), PaymentId(at));
-        }
+        self.note_premium(PaymentId(at));
         events.push(settled(at, None, params.premium.map(|premium| (premium, params.year)), &split, legs));
         Ok(events)
     }
@@ -178,7 +252,8 @@ impl Model {
     ) -> Result<(PaymentRecord, Split), Refusal> {
         let person = params.beneficiary;
         let insured = self.persons.get(&person).ok_or(Refusal::PersonUnknown)?;
-        let last = self.revised_payment(caller, params);
+        let last = self.last_payment((issuer(caller), params.bill));
+        let wanted = self.wanted(caller, params);
         let mut reasons = Reasons::new();
         reasons.check_may_act(&self.receiving(insured));
         let (payee, area, purpose) = match (*caller, params.premium) {
@@ -191,8 +266,7 @@ impl Model {
                     (premium, insured.insurance) == (Premium::Resident, Insurance::Employee),
                     Refusal::PremiumNotEligible,
                 );
-                let paid = self.premium_paid(person, premium, params.year);
-                reasons.add_if(paid.is_some() && paid != last, Refusal::PremiumPaid);
+                self.check_tariff(&mut reasons, area, params, last, wanted);
                 let purpose = if premium == Premium::Care { Use::CarePremium } else { Use::ResidentPremium };
                 (Payee::Premium(premium, params.year), area, purpose)
             }
@@ -220,8 +294,8 @@ impl Model {
         let returning = legs.map(|leg| (leg.relation, leg.amount.get() - leg.refunded.get()));
         let returning =
             returning.filter(|(id, rest)| self.quota_takes_refunds(*id) && *rest <= self.relations[id].used);
-        let mut payment = self.new_payment(person, payee, area, purpose, params.amount.get());
+        let mut payment = self.new_payment(person, payee, area, purpose, wanted);
         payment.invoice = Some(Box::new(invoice(params)));
-        Ok((payment, self.split(&Demand::revision(params, area, returning.collect()))))
+        Ok((payment, self.split(&Demand::revision(params, wanted, area, returning.collect()))))
     }
 }

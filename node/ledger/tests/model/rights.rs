@@ -2,7 +2,7 @@
 
 use super::terms::account_area;
 use super::{Model, Relation, RelationPhase, level};
-use ledger::command::{Enrolment, InsuranceStatus, Party};
+use ledger::command::{Enrolment, InsuranceStatus};
 use ledger::rules::*;
 use ledger::state::Payee;
 use ledger::{Area, Call, Caller, CaseId, HoldId, OfferId, PaymentId, Person, Position, RelationId};
@@ -182,8 +182,11 @@ impl Model {
             | Call::RegisterDeath(RegisterDeath { person })
             | Call::DateDeath(DateDeath { person, .. })
             | Call::RevokeDeath(RevokeDeath { person, .. })
-            | Call::ImportRelation(ImportRelation { donor: person, .. })
-            | Call::MoveWithinProvince(MoveWithinProvince { person, .. }) => self.insures(caller, *person),
+            | Call::ImportRelation(ImportRelation { donor: person, .. }) => self.insures(caller, *person),
+            Call::MoveWithinProvince(MoveWithinProvince { person, to }) => {
+                self.insures(caller, *person)
+                    || *caller == Caller::Agency(*to) && self.would_move_for_job(*person, *to)
+            }
             Call::ActivateWallet(ActivateWallet { person })
             | Call::DeactivateWallet(DeactivateWallet { person })
             | Call::SetPriority(SetPriority { beneficiary: person, .. }) => self.speaks_for(caller, *person),
@@ -235,23 +238,16 @@ impl Model {
                 .payments
                 .get(payment)
                 .map_or(payment.0 >= at, |payment| self.serves(caller, payment.area)),
-            Call::LiftSuspension(LiftSuspension { party, .. }) if self.suspended_by(*party).is_some() => {
-                let by = self.suspended_by(*party);
-                *caller == Caller::National
-                    || by == Some(*caller)
-                    || matches!(by, Some(Caller::Agency(area)) if self.serves(caller, area))
+            Call::LiftSuspension(LiftSuspension { party, .. }) if !self.suspensions_of(*party).is_empty() => {
+                self.suspensions_of(*party).iter().any(|suspension| self.may_lift(caller, *party, suspension))
             }
             Call::Suspend(Suspend { party, .. }) | Call::LiftSuspension(LiftSuspension { party, .. }) => {
-                let area = match party {
-                    Party::Person(person) => self.persons.get(person).map(|insured| insured.area),
-                    Party::Institution(institution) => {
-                        self.institutions.get(institution).map(|institution| institution.area)
-                    }
-                };
-                let only_keeps = matches!(*party, Party::Person(id) if self.keeps(caller, id) && !self.insures(caller, id));
-                *caller == Caller::National
-                    || area.is_some_and(|area| *caller == Caller::Province(area.province()))
-                    || only_keeps && self.rule_level >= level::ONLY_KEEPERS_GIVE
+                self.supervises(caller, *party)
+            }
+            Call::ReportCaughtUp(report) if matches!(caller, Caller::Institution(_)) => {
+                let mut own =
+                    self.institutions.iter().filter(|(code, _)| Caller::Institution(**code) == *caller);
+                own.any(|(_, institution)| institution.area.province() == report.province)
             }
             Call::AcceptRelation(AcceptRelation { relation }) => {
                 self.acts_in_relation(at, *relation, caller, |relation, who| {
@@ -314,11 +310,11 @@ impl Model {
         self.persons.get(&person).is_some_and(|insured| self.serves(caller, insured.recorded_areas.insurance))
     }
 
-    fn serves(&self, caller: &Caller, area: Area) -> bool {
+    pub(super) fn serves(&self, caller: &Caller, area: Area) -> bool {
         acts_for(caller, self.office(area)) || acts_for(caller, self.counts_as(area))
     }
 
-    fn keeps(&self, caller: &Caller, person: Person) -> bool {
+    pub(super) fn keeps(&self, caller: &Caller, person: Person) -> bool {
         self.at_offices(person).is_some_and(|insured| self.serves(caller, account_area(&insured)))
     }
 

@@ -62,12 +62,32 @@ impl Demand {
         }
     }
 
-    pub fn revision(params: &ReviseBill, area: Area, returning: BTreeMap<RelationId, u64>) -> Demand {
+    /// One part of a payment once more: that of a donor, or the patient's own.
+    pub fn again(model: &Model, payment: &PaymentRecord, payer: Person, amount: u64) -> Demand {
+        let person = model.first_id(payment.beneficiary);
+        Demand {
+            person,
+            area: model.counts_as(payment.area),
+            is_premium: matches!(payment.payee, Payee::Premium(..)),
+            amount,
+            use_own: payer == person,
+            quota_first: false,
+            donor: Some(payer),
+            returning: BTreeMap::new(),
+        }
+    }
+
+    pub fn revision(
+        params: &ReviseBill,
+        amount: u64,
+        area: Area,
+        returning: BTreeMap<RelationId, u64>,
+    ) -> Demand {
         Demand {
             person: params.beneficiary,
             area,
             is_premium: params.premium.is_some(),
-            amount: params.amount.get(),
+            amount,
             use_own: false,
             quota_first: false,
             donor: None,
@@ -176,7 +196,8 @@ impl Model {
         let usable = demand.use_own
             && insured.account.is_some()
             && status != InsuranceStatus::Frozen
-            && insured.transfer.is_none();
+            && insured.transfer.is_none()
+            && !insured.is_suspended();
         let is_outside = demand.use_own && self.is_outside(demand.person);
         let own_available = if usable && !is_outside { self.usable(demand.person, None) } else { 0 };
         let mut remaining = demand.amount;
@@ -240,6 +261,8 @@ impl Model {
             Refusal::AccountOutside
         } else if insured.transfer.is_some() {
             Refusal::CaseOpen
+        } else if insured.is_suspended() {
+            Refusal::PersonSuspended
         } else {
             Refusal::AccountFrozen
         };
@@ -374,9 +397,10 @@ impl Model {
         reasons.check_may_act(&self.receiving(insured));
         let resident = insured.insurance == Insurance::Resident;
         reasons.add_if(premium == Premium::Resident && !resident, Refusal::PremiumNotEligible);
+        let is_from_app = matches!(caller, Caller::Person(_)) && self.rule_level >= level::TARIFFS_BIND;
         match self.tariff(insured.area, premium, year) {
             Tariff::NotOffered => reasons.add_if(true, Refusal::PremiumNotOffered),
-            Tariff::AnyAmount => {}
+            Tariff::AnyAmount => reasons.add_if(is_from_app, Refusal::TariffMissing),
             Tariff::Exactly(price) => reasons.add_if(amount != price, Refusal::PremiumDiffers),
         }
         reasons.add_if(self.premium_paid(person, premium, year).is_some(), Refusal::PremiumPaid);
@@ -392,7 +416,10 @@ impl Model {
         let split = self.split(&demand);
         reasons.add_if(demand.donor.is_some() && split.cash == amount.get(), Refusal::NotCovered);
         let must_cover = demand.donor.is_some() && self.rule_level >= level::DONOR_PAYS_WHOLE_PREMIUM;
-        reasons.add_if((params.all_or_nothing || must_cover) && split.cash > 0, Refusal::NotCovered);
+        reasons.add_if(
+            (params.all_or_nothing || must_cover || is_from_app) && split.cash > 0,
+            Refusal::NotCovered,
+        );
         reasons.check()?;
         let usage = match premium {
             Premium::Resident => Use::ResidentPremium,
@@ -401,7 +428,7 @@ impl Model {
         let mut payment = self.new_payment(person, Payee::Premium(premium, year), area, usage, amount.get());
         payment.invoice = params.invoice.clone();
         let legs = self.pay(PaymentId(at), payment, &split, None);
-        self.premiums.insert((person, premium, year), PaymentId(at));
+        self.note_premium(PaymentId(at));
         Ok(vec![settled(at, None, Some((premium, year)), &split, legs)])
     }
 

@@ -19,12 +19,12 @@ impl Model {
         self.rule_level >= level::ACCOUNT_TRANSFER_KEEPS_AID && self.cases[&case].kept_status.is_some()
     }
 
-    /// A person as a patient or a beneficiary, for whom the transfer of an account alone does not count.
+    /// A person as a patient or a beneficiary, for whom neither the transfer nor the stop of an account alone counts.
     pub(super) fn receiving(&self, insured: &Insured) -> Insured {
-        Insured {
-            transfer: insured.transfer.filter(|case| !self.moves_only_account(*case)),
-            ..insured.clone()
-        }
+        let mut insured = self.with_stop(insured);
+        insured.transfer.take_if(|case| self.moves_only_account(*case));
+        insured.life.account_stop = None;
+        insured
     }
 
     pub(super) fn apply_transfer(&mut self, at: Position, person: Person, to: Area) -> RuleResult {
@@ -49,7 +49,7 @@ impl Model {
             reasons.add_if(account != Some(insured.area), Refusal::AccountMissing);
         }
         reasons.add_if(
-            self.rule_level >= level::SUSPENSION_BLOCKS_MONEY && insured.suspended.is_some(),
+            self.rule_level >= level::SUSPENSION_BLOCKS_MONEY && insured.is_suspended(),
             Refusal::PersonSuspended,
         );
         reasons.check()?;
@@ -119,8 +119,7 @@ impl Model {
         let record = self.case_in_state(&mut reasons, case, &[CaseState::Accepted])?;
         reasons.add_if(self.insured(record.person).releasing.is_some(), Refusal::ReleaseUnderWay);
         reasons.add_if(
-            self.rule_level >= level::SUSPENSION_BLOCKS_MONEY
-                && self.insured(record.person).suspended.is_some(),
+            self.rule_level >= level::SUSPENSION_BLOCKS_MONEY && self.insured(record.person).is_suspended(),
             Refusal::PersonSuspended,
         );
         reasons.add_if(self.must_stay(record.person), Refusal::MoneyRetained);

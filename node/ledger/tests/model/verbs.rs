@@ -24,7 +24,11 @@ impl Model {
         let decides =
             *caller == Caller::National && matches!(call, Call::RegisterDeath(_) | Call::DateDeath(_));
         let stops = is_agency(caller) && matches!(call, Call::Suspend(_) | Call::LiftSuspension(_));
+        let sets_tariff =
+            matches!(call, Call::SetTariff(set) if *caller == Caller::Province(set.area.province()));
         kind_may_send(caller, call)
+            || self.rule_level >= level::TARIFFS_BIND && sets_tariff
+            || matches!((caller, call), (Caller::Institution(_), Call::ReportCaughtUp(_)))
             || self.rule_level >= level::INSURANCE_ORDER && decides
             || self.rule_level >= level::ONLY_KEEPERS_GIVE && stops
             || self.rule_level >= level::PREMIUMS_FOR_RELATIVES && pays_premium
@@ -108,7 +112,7 @@ impl Model {
             Call::AbandonTransfer(AbandonTransfer { case }) => self.abandon_transfer(at, case),
             Call::FailTransfer(FailTransfer { case }) => self.fail_transfer(at, case),
             Call::Suspend(Suspend { party, reason, file }) => self.suspend(caller, party, reason, file),
-            Call::LiftSuspension(LiftSuspension { party, .. }) => self.lift_suspension(party),
+            Call::LiftSuspension(LiftSuspension { party, .. }) => self.lift_suspension(caller, party),
             Call::ActivateWallet(ActivateWallet { person }) => self.activate_wallet(person),
             Call::DeactivateWallet(DeactivateWallet { person }) => self.deactivate_wallet(person),
             Call::ProposeRelation(params) => self.propose_relation(at, caller, &params),
@@ -178,7 +182,7 @@ impl Model {
             }
             Call::ReportExport(params) => self.report_export(caller, &params),
             Call::SetPersonKeys(params) => self.set_person_keys(&params),
-            Call::ReportCaughtUp(params) => self.report_caught_up(at, &params),
+            Call::ReportCaughtUp(params) => self.report_caught_up(at, caller, &params),
             Call::ReportLostBill(params) => self.report_lost_bill(caller, &params),
             Call::Tick(Tick) => Ok(self.tick()),
             Call::SetTimeBack(SetTimeBack) => self.set_time_back(at),

@@ -4,7 +4,7 @@ use super::insurance::has_left_account;
 use super::{RequestPlan, Sender, Verb};
 use crate::model::{Model, RelationPhase};
 use ledger::command::InsuranceStatus;
-use ledger::rules::{ActivateRules, ReportExport, SetTimeBack, Tick};
+use ledger::rules::{ActivateRules, ReportCaughtUp, ReportExport, SetTimeBack, Tick};
 use ledger::state::{CaseState, OfferState};
 use ledger::{Call, Caller};
 
@@ -13,6 +13,11 @@ impl Sender {
     fn report(&mut self, model: &Model, plan: &RequestPlan) -> (Caller, Call) {
         let [digest_pick, verb_pick, ..] = plan.picks;
         let others = [Verb::SetPersonKeys, Verb::ReportCaughtUp, Verb::ReportLostBill, Verb::ReportExport];
+        if verb_pick % 16 == 15 {
+            let province = super::world::province(0);
+            let report = ReportCaughtUp { province, withdrawn: false, no_files: false };
+            return (Caller::Province(province), report.into());
+        }
         if let Some(&verb) = others.get(usize::from(verb_pick) % 8) {
             return self.by_fields(model, &RequestPlan { verb, ..*plan });
         }

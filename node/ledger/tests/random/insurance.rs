@@ -101,7 +101,10 @@ impl Sender {
                 } else {
                     area(value_pick)
                 };
-                Call::MoveWithinProvince(MoveWithinProvince { person, to })
+                let is_stopped = insured.is_some_and(|insured| insured.status == InsuranceStatus::Stopped);
+                let by =
+                    if caller_pick < if is_stopped { 180 } else { 20 } { Caller::Agency(to) } else { agency };
+                return (by, Call::MoveWithinProvince(MoveWithinProvince { person, to }));
             }
             Verb::ApplyTransfer => {
                 let to = if value_pick < 235 { area(value_pick % 8) } else { area(value_pick) };

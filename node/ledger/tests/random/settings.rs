@@ -76,7 +76,10 @@ impl Sender {
                 };
                 let year = 2026 + u16::from(year_pick % 3);
                 let effective = self.pick_moment(plan.picks[5]);
-                Call::SetTariff(SetTariff { area: area(area_pick), premium, year, effective, tariff })
+                let area = area(area_pick);
+                let by =
+                    if plan.picks[6] < 80 { Caller::Province(area.province()) } else { Caller::National };
+                return (by, Call::SetTariff(SetTariff { area, premium, year, effective, tariff }));
             }
             Verb::SetCalendar => self.calendar(model, plan),
             Verb::SetAreaTerms => {

@@ -119,7 +119,7 @@ fn commands() -> Vec<(String, Roles)> {
         ("register-province province=12 kinship=wide".into(), &[]),
         ("set-area-open area=jinan from=now".into(), &[]),
         ("set-policy effective=now".into(), &[]),
-        ("set-tariff area=suzhou premium=resident year=2026 tariff=any-amount".into(), &[]),
+        ("set-tariff area=suzhou premium=resident year=2026 tariff=any-amount".into(), &[("32", ITS_OWN)]),
         ("set-calendar year=2027".into(), &[]),
         (
             "register-institution institution=H32050000009 kind=hospital area=suzhou wallet-open=yes".into(),
@@ -216,7 +216,10 @@ fn commands() -> Vec<(String, Roles)> {
         (of("debit-account", "reason=correction reference=F"), KEEPER),
         (of("set-coverage", ""), KEEPER),
         ("set-account-keeping province=32".into(), &[("32", ITS_OWN)]),
-        ("report-caught-up province=32".into(), &[("32", ITS_OWN)]),
+        (
+            "report-caught-up province=41".into(),
+            &[("41", ITS_OWN), ("hospital", ITS_OWN), ("pharmacy", ITS_OWN)],
+        ),
         ("fund-application application=A reference=F".into(), DONORS_AGENCY),
         ("decline-application application=A".into(), DONORS_AGENCY),
         ("fund-quota relation=R amount=1 reference=F".into(), DONORS_AGENCY),

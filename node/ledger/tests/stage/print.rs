@@ -238,8 +238,12 @@ pub fn event(stage: &Stage, event: &Event) -> String {
         Event::TransferOverdue { case, step } => {
             format!("{} is overdue to {}", name_at(case.0), lowercase(step))
         }
-        Event::Suspended { party: who } => format!("{} suspended", party(*who)),
-        Event::SuspensionLifted { party: who } => format!("{} suspended no more", party(*who)),
+        Event::Suspended { party: who, account: Some(_) } => format!("{}'s account stopped", party(*who)),
+        Event::SuspensionLifted { party: who, account: Some(_) } => {
+            format!("{}'s account stopped no more", party(*who))
+        }
+        Event::Suspended { party: who, .. } => format!("{} suspended", party(*who)),
+        Event::SuspensionLifted { party: who, .. } => format!("{} suspended no more", party(*who)),
         Event::RelationProposed { relation, donor, beneficiary } => {
             format!(
                 "{} proposed: {} for {}",
@@ -253,8 +257,17 @@ pub fn event(stage: &Stage, event: &Event) -> String {
         }
         Event::RelationDeclined { relation } => format!("{} declined", name_at(relation.0)),
         Event::ProposalLapsed { relation } => format!("{} lapsed", name_at(relation.0)),
-        Event::RelationReleased { relation, returned, cause: release_cause } => {
-            format!("{} released {}, {} returned", name_at(relation.0), cause(*release_cause), returned.get())
+        Event::RelationReleased { relation, returned, cause: release_cause, retained } => {
+            let retained = retained
+                .as_ref()
+                .map(|kept| format!(", {} retained until {}", kept.amount.get(), date_time(kept.until)));
+            format!(
+                "{} released {}, {} returned{}",
+                name_at(relation.0),
+                cause(*release_cause),
+                returned.get(),
+                retained.unwrap_or_default()
+            )
         }
         Event::ReleasesUnderWay { person } => {
             format!("{}'s relations are being released", person_name(*person))
@@ -404,7 +417,10 @@ pub fn event(stage: &Stage, event: &Event) -> String {
         Event::PaymentReversed { payment, found } => {
             format!("{} reversed by its reference: {}", name_at(payment.0), lowercase(found))
         }
-        Event::BillRevised { revision, aid } => format!("revision {revision} stands: aid {}", aid.get()),
+        Event::BillRevised { revision, aid, recovered } => {
+            let recovered = recovered.map(|part| format!(", of which {} recovered", part.get()));
+            format!("revision {revision} stands: aid {}{}", aid.get(), recovered.unwrap_or_default())
+        }
         Event::Ticked { forgotten } => format!("tick: {forgotten} forgotten"),
         Event::RulesActivated { level } => format!("rules of level {level} in force"),
         Event::TimeSetBack { from, requests_from } => {

@@ -2,7 +2,7 @@
 
 use super::{Answered, QueryCall, invalid_field};
 use ::ledger::State;
-use ::ledger::rules::insurer::{Present, Standing};
+use ::ledger::rules::insurer::{Present, Standing, gap_end};
 use proto::status;
 use proto::v1 as pb;
 use state::miss::overlap;
@@ -39,7 +39,9 @@ impl QueryCall<'_> {
             matches!(Standing::of(&state.persons[person]), Standing::Provisional | Standing::InForce);
         let present = Present::of(state, person);
         let (insurance, status) = wire::insurance_to_proto(present.insurance, present.status);
-        let is_donor = present.is_between_jobs() || present.is_donor && self.viewer.may_see(state, person);
-        Ok(Some(pb::Enrolled { person: id.to_owned(), in_force, insurance, status, is_donor }))
+        let may_know = present.is_between_jobs() || self.viewer.may_see(state, person);
+        let is_donor = present.is_donor && may_know;
+        let kept_until = gap_end(state, person).filter(|_| may_know).map(wire::stamp_to_proto);
+        Ok(Some(pb::Enrolled { person: id.to_owned(), in_force, insurance, status, is_donor, kept_until }))
     }
 }

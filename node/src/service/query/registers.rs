@@ -41,16 +41,19 @@ impl QueryCall<'_> {
             return Err(not_found("the ledger has not begun"));
         }
         let mut lost_bills = Vec::new();
+        let mut withdrawn_at = None;
         if !request.institution.is_empty() {
             let institution =
                 wire::institution_from_proto("institution", &request.institution).map_err(invalid_field)?;
             if self.viewer.is_party(&reader, &Parties::institution(institution)) {
                 let bills = catch_up::lost_bills(&reader, institution).take(MAX_LOST_BILLS);
                 lost_bills.extend(bills.map(|bill| bill.as_str().to_owned()));
+                withdrawn_at = catch_up::withdrawn_at(&reader, institution).map(wire::stamp_to_proto);
             }
         }
         let restore = self.shared.last_restore(&reader).map(|restore| pb::Restore {
             lost_bills,
+            withdrawn_at,
             restored_at: Some(wire::stamp_to_proto(restore.at)),
             lost_after: Some(wire::stamp_to_proto(restore.lost_after)),
             catching_up: restore.provinces_catching_up(&reader).iter().map(ToString::to_string).collect(),
@@ -63,7 +66,7 @@ impl QueryCall<'_> {
         let (reader, header) = self.read_state(request.consistency).await?;
         let record = reader.provinces.get(province);
         let record = record.ok_or_else(|| not_found("the province is not registered"))?;
-        let province = Some(wire::province_to_proto(province, record, reader.time()));
+        let province = Some(wire::province_to_proto(&reader, province, record));
         Ok(pb::GetProvinceResponse { header, province })
     }
 

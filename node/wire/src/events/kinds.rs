@@ -81,11 +81,12 @@ pub fn kind(event: &Event) -> Kind {
             refund: refund.write(),
             late: late.write(),
         }),
-        Event::RelationReleased { relation, returned, cause } => {
+        Event::RelationReleased { relation, returned, cause, retained } => {
             Kind::RelationReleased(pb::RelationReleased {
                 relation: relation.write(),
                 returned: returned.write(),
                 cause: cause.write(),
+                retained: retained.write(),
             })
         }
         Event::Ticked { forgotten } => Kind::Ticked(pb::Ticked { forgotten: forgotten.write() }),
@@ -202,9 +203,11 @@ pub fn kind(event: &Event) -> Kind {
         Event::TransferOverdue { case, step } => {
             Kind::TransferOverdue(pb::TransferOverdue { case: case.write(), step: step.write() })
         }
-        Event::Suspended { party } => Kind::Suspended(pb::Suspended { party: party.write() }),
-        Event::SuspensionLifted { party } => {
-            Kind::SuspensionLifted(pb::SuspensionLifted { party: party.write() })
+        Event::Suspended { party, account } => {
+            Kind::Suspended(pb::Suspended { party: party.write(), account: account.write() })
+        }
+        Event::SuspensionLifted { party, account } => {
+            Kind::SuspensionLifted(pb::SuspensionLifted { party: party.write(), account: account.write() })
         }
         Event::TariffSet { area, premium, year } => Kind::TariffSet(pb::TariffSet {
             area: area.write(),
@@ -465,9 +468,11 @@ pub fn kind(event: &Event) -> Kind {
         Event::RetentionEnded { person, amount } => {
             Kind::RetentionEnded(pb::RetentionEnded { person: person.write(), amount: amount.write() })
         }
-        Event::BillRevised { revision, aid } => {
-            Kind::BillRevised(pb::BillRevised { revision: revision.write(), aid: aid.write() })
-        }
+        Event::BillRevised { revision, aid, recovered } => Kind::BillRevised(pb::BillRevised {
+            revision: revision.write(),
+            aid: aid.write(),
+            recovered: recovered.write(),
+        }),
     }
 }
 
@@ -535,6 +540,7 @@ pub fn random_events(source: &mut RandomSource) -> Vec<Event> {
             relation: Random::random(source),
             returned: Random::random(source),
             cause: Random::random(source),
+            retained: Random::random(source),
         },
         Event::Ticked { forgotten: Random::random(source) },
         Event::OfferMade {
@@ -619,8 +625,8 @@ pub fn random_events(source: &mut RandomSource) -> Vec<Event> {
         Event::TransferAbandoned { case: Random::random(source) },
         Event::TransferFailed { case: Random::random(source), returned: Random::random(source) },
         Event::TransferOverdue { case: Random::random(source), step: Random::random(source) },
-        Event::Suspended { party: Random::random(source) },
-        Event::SuspensionLifted { party: Random::random(source) },
+        Event::Suspended { party: Random::random(source), account: Random::random(source) },
+        Event::SuspensionLifted { party: Random::random(source), account: Random::random(source) },
         Event::TariffSet {
             area: Random::random(source),
             premium: Random::random(source),
@@ -818,6 +824,10 @@ pub fn random_events(source: &mut RandomSource) -> Vec<Event> {
             file: Random::random(source),
         },
         Event::RetentionEnded { person: Random::random(source), amount: Random::random(source) },
-        Event::BillRevised { revision: Random::random(source), aid: Random::random(source) },
+        Event::BillRevised {
+            revision: Random::random(source),
+            aid: Random::random(source),
+            recovered: Random::random(source),
+        },
     ]
 }

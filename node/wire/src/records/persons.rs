@@ -16,6 +16,7 @@ use proto::v1::{self as pb, offer};
 /// An insured person.
 pub fn person_to_proto(state: &State, person: PersonNo) -> pb::Person {
     let record = &state.persons[person];
+    let suspensions = state.suspensions(record);
     let case = |case: Option<CaseNo>| case.map(|case| format_case(state.cases.key(case))).unwrap_or_default();
     pb::Person {
         person: format_person(state.current_id(person)),
@@ -31,7 +32,8 @@ pub fn person_to_proto(state: &State, person: PersonNo) -> pb::Person {
             .collect(),
         status: write_insurance_status(record.status),
         retired: record.retired,
-        suspension: record.suspended.as_deref().copied().map(suspension_to_proto),
+        suspension: suspensions.person.map(suspension_to_proto),
+        account_stop: suspensions.account.map(suspension_to_proto),
         transfer: case(record.transfer),
         failed_transfer: case(record.failed_transfer),
         releasing: record.releasing.map(write_release_cause).unwrap_or_default(),

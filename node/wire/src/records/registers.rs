@@ -19,7 +19,10 @@ pub fn policies_to_proto(versions: &[(Stamp, Policy)]) -> Vec<pb::PolicyVersion>
 }
 
 /// A province, as of a certain time.
-pub fn province_to_proto(province: Province, record: &ProvinceRecord, now: Stamp) -> pb::Province {
+pub fn province_to_proto(state: &ledger::State, province: Province, record: &ProvinceRecord) -> pb::Province {
+    let now = state.time();
+    let missing_tariffs = ledger::query::tariffs::missing(state, province)
+        .map(|(area, year)| pb::MissingTariff { area: area.write(), year: year.into() });
     let versions = record.scopes.iter().map(|(effective, scope)| pb::ScopeVersion {
         effective: Some(stamp_to_proto(*effective)),
         kinship: write_kinship_scope(*scope),
@@ -41,6 +44,7 @@ pub fn province_to_proto(province: Province, record: &ProvinceRecord, now: Stamp
         terms_versions: terms.collect(),
         accounts_outside: record.keeping_at(now).outside,
         keeping_versions: keeping.collect(),
+        missing_tariffs: missing_tariffs.collect(),
     }
 }
 

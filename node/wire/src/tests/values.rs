@@ -1,7 +1,7 @@
 //! Random values of all types.
 
 use super::*;
-use ledger::decision::{Legs, ProvinceSpent, Skipped};
+use ledger::decision::{Legs, ProvinceSpent, Retained, Skipped};
 use ledger::digest::Digest;
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
@@ -307,6 +307,12 @@ impl Random for ProvinceSpent {
         let (amount, zero) = (Fen::random(source).into(), Sum::new(0));
         let (funded, debited) = source.choose(&[(amount, zero), (zero, amount)]);
         ProvinceSpent { province: Random::random(source), funded, debited }
+    }
+}
+
+impl Random for Box<Retained> {
+    fn random(source: &mut RandomSource) -> Box<Retained> {
+        Box::new(Retained { amount: Random::random(source), until: Random::random(source) })
     }
 }
 

@@ -1,8 +1,12 @@
 //! What a binding and the rows of an export must make of a person in the ledger.
 
+use crate::calendar;
 use crate::country::Country;
 use crate::parties::people::{Insurance, Person, Status};
 use crate::parties::register::Entry;
+
+/// The months for which an employee keeps her relations without a job.
+pub const GAP_MONTHS: u8 = 3;
 
 /// The consequence of a person's rows in an export.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -30,13 +34,15 @@ pub fn is_out_of_work(insurance: Insurance, status: Status) -> bool {
 }
 
 /// Judges the rows of a person whom the ledger knows.
-pub fn verdict(person: &Person, gives: bool, province: &str, rows: &[Entry]) -> Verdict {
+pub fn verdict(country: &Country, index: usize, province: &str, rows: &[Entry]) -> Verdict {
     use Status::{Deceased, Normal, NotEnrolled, Provisional, Stopped, Terminated};
+    let person = &country.people[index];
+    let gives = country.gives(index);
     let rank = |entry: &Entry| rank(entry.insurance, entry.status);
     let in_ledger = Entry { insurance: person.insurance, area: person.area, status: person.status };
     let own = rows.iter().copied().find(|row| (row.insurance, row.area) == (person.insurance, person.area));
     let present = own.unwrap_or(in_ledger);
-    let waits_for_job = gives && is_out_of_work(present.insurance, present.status);
+    let waits_for_job = country.bridges_gap(index) && is_out_of_work(present.insurance, present.status);
     let least = if waits_for_job { 3 } else { rank(&present) + u8::from(rank(&present) < 2) };
     let is_elsewhere = !person.area.starts_with(province);
     let death = rows.iter().copied().find(|row| row.status == Deceased);
@@ -84,6 +90,15 @@ impl Country {
         self.relations.iter().any(|relation| relation.is_active && relation.donor == person)
     }
 
+    /// True if a stop or arrears must not end a person's insurance now: she has a relation, and three months have not passed.
+    pub fn bridges_gap(&self, person: usize) -> bool {
+        let mut active = self.relations.iter().filter(|relation| relation.is_active);
+        active.any(|relation| [relation.donor, relation.beneficiary].contains(&person))
+            && self.people[person]
+                .gap_since
+                .is_none_or(|since| self.clock.today() < calendar::add_months(since, GAP_MONTHS))
+    }
+
     /// True if the ledger must have a person as the insuring province has.
     pub fn is_current(&self, person: usize) -> bool {
         let Person { insurance, area, status, .. } = self.people[person];
@@ -98,6 +113,7 @@ impl Country {
     /// Notes a first insurance, or one that replaces that of another area.
     pub fn note_arrival(&mut self, person: usize, entry: Entry) {
         self.end_relations(person);
+        self.people[person].gap_since = None;
         let takes_account = entry.insurance == Insurance::Employee && self.balance_inside(person) == 0;
         self.set_insurance(person, entry, takes_account);
     }
@@ -128,7 +144,10 @@ impl Country {
     }
 
     pub fn set_insurance(&mut self, person: usize, entry: Entry, takes_account: bool) {
+        let today = self.clock.today();
         let person = &mut self.people[person];
+        person.gap_since =
+            is_out_of_work(entry.insurance, entry.status).then(|| person.gap_since.unwrap_or(today));
         person.insurance = entry.insurance;
         person.area = entry.area;
         person.status = entry.status;

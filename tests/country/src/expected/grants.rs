@@ -58,6 +58,7 @@ impl Country {
             }
         } else if aid < bill.aid {
             bill.last_refund.clear();
+            bill.refunded_on = Some(today);
             let refills = !bill.is_recovered || bill.hospital.is_none();
             let mut left = bill.aid - aid;
             for (index, leg) in bill.legs.iter_mut().enumerate().rev() {
@@ -78,12 +79,18 @@ impl Country {
         *self.bill_mut(number) = bill;
     }
 
-    /// True if the quotas still have all of a bill's last refund, so that it can be undone.
+    /// True if the quotas still have all of a bill's last refund, so that it can be undone. After a week, it must be payable anew.
     pub fn can_undo(&mut self, number: &str) -> bool {
         let bill = self.bill_mut(number).clone();
+        let is_recent = bill.refunded_on > Some(calendar::add_days(self.clock.today(), -RETENTION_DAYS));
+        let is_open = bill.hospital.is_none_or(|hospital| !self.hospitals[hospital].is_closed);
+        let payable = self.due_legs(bill.patient, if is_open { Fen::MAX } else { 0 });
         bill.last_refund.iter().all(|part| {
-            let relation = &self.relations[bill.legs[part.leg].relation];
-            part.to_quota == Some(relation.reductions) && relation.unused >= part.amount
+            let index = bill.legs[part.leg].relation;
+            let relation = &self.relations[index];
+            part.to_quota == Some(relation.reductions)
+                && relation.unused >= part.amount
+                && (is_recent || payable.iter().any(|leg| leg.relation == index))
         })
     }
 

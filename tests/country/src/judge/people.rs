@@ -66,7 +66,7 @@ fn compare_record(person: &Person, record: &Value) -> Option<String> {
 pub fn compare_registers(country: &Country) {
     for (index, person) in country.people.iter().enumerate() {
         let has_died = person.status == Status::Deceased && country.insurance_of(index).is_none();
-        let waits_for_job = country.gives(index)
+        let waits_for_job = country.bridges_gap(index)
             && is_out_of_work(person.insurance, person.status)
             && country.insurance_of(index).is_some_and(|entry| entry.insurance == Insurance::Resident);
         let is_followed =

@@ -24,9 +24,12 @@ pub struct Bill {
     pub code: String,
     /// The year of a premium, while it is paid.
     pub premium_year: Option<i32>,
+    /// Its amount, with any cash.
+    pub premium: Fen,
     /// What each relation must be paying of it, in the order of deduction.
     pub legs: Vec<Leg>,
     pub last_refund: Vec<Returned>,
+    pub refunded_on: Option<time::Date>,
 }
 
 impl Bill {
@@ -44,6 +47,8 @@ impl Bill {
             is_recovered: false,
             code: String::new(),
             premium_year: None,
+            premium: 0,
+            refunded_on: None,
             legs: Vec::new(),
             last_refund: Vec::new(),
         }

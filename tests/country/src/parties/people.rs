@@ -67,6 +67,8 @@ pub struct Person {
     pub spent_inside: Fen,
     /// The last day on which money may have come back to the account or to its quotas.
     pub refunded_on: Option<Date>,
+    /// The day on which an employee's stop or arrears have begun.
+    pub gap_since: Option<Date>,
 }
 
 impl Person {
@@ -83,6 +85,7 @@ impl Person {
             is_uncovered: false,
             spent_inside: 0,
             refunded_on: None,
+            gap_since: None,
         }
     }
 

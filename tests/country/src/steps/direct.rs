@@ -10,7 +10,8 @@ use crate::parties::bill::Bill;
 use crate::parties::people::{Insurance, Status};
 use serde_json::{Value, json};
 
-const PREMIUM: Fen = 40_000;
+/// The tariff of all areas.
+pub const PREMIUM: Fen = 40_000;
 
 /// Opens a bill on which nothing is owed yet.
 pub fn new_bill(country: &mut Country, patient: usize, hospital: Option<usize>) -> Bill {
@@ -209,13 +210,15 @@ async fn pay_premium_as(
         "beneficiary": country.people[patient].id, "premium": "PREMIUM_RESIDENT", "bill": bill.number,
     });
     let is_paid = country.bills.iter().any(|bill| bill.patient == patient && bill.premium_year == Some(year));
+    let is_in_app = matches!(role, Role::App(_));
+    let lacking = PREMIUM - total(&country.due_legs(patient, PREMIUM));
+    let own = country.available_inside(patient);
     let refusals = Refusals::default()
+        .certain(is_in_app && relation.is_none() && lacking > *own.end(), "NOT_COVERED")
+        .possible(is_in_app && lacking > *own.start(), "NOT_COVERED")
         .certain(country.people[patient].insurance == Insurance::Employee, "PREMIUM_NOT_ELIGIBLE")
         .certain(is_paid, "PREMIUM_PAID")
-        .certain(
-            matches!(role, Role::App(_)) && country.people[patient].status == Status::Provisional,
-            "INSURANCE_PROVISIONAL",
-        )
+        .certain(is_in_app && country.people[patient].status == Status::Provisional, "INSURANCE_PROVISIONAL")
         .certain(relation.is_some_and(|index| country.relations[index].unused < PREMIUM), "NOT_COVERED");
     let done = country.ask(role, "pay_premium", fields.clone(), refusals).await?;
     match relation {
@@ -233,8 +236,7 @@ async fn pay_premium_as(
         None => book_payment(country, &bill, &fields, done.event("settled")),
     }
 
-    let refusals =
-        Refusals::default().certain(matches!(role, Role::App(_)) && !is_for_next_year, "REFUND_TOO_LATE");
+    let refusals = Refusals::default().certain(is_in_app && !is_for_next_year, "REFUND_TOO_LATE");
     if country.chance(0.4)
         && let Some(reversed) =
             country.ask(role, "reverse", json!({"original": done.request_id()}), refusals).await
@@ -242,13 +244,19 @@ async fn pay_premium_as(
         book(country, &bill, &reversed);
     } else {
         country.bill_mut(&bill.number).premium_year = Some(year);
+        country.bill_mut(&bill.number).premium = PREMIUM;
     }
     Some(())
 }
 
 /// The province that was paid takes back a payment of any kind, which it finds by the number of its bill.
 async fn recover_any(country: &mut Country) -> Option<(Bill, Role, Done)> {
-    let bill = country.pick_bill(|_, bill| bill.owed() > 0)?;
+    let bill = country.pick_bill(|_, bill| bill.owed() > 0 && !bill.is_recovered)?;
+    let (role, done) = recover_bill(country, &bill, None).await?;
+    Some((bill, role, done))
+}
+
+pub async fn recover_bill(country: &mut Country, bill: &Bill, amount: Option<Fen>) -> Option<(Role, Done)> {
     read_answers(country).await;
     let role = Role::Province(bill.province);
     let payment = match &bill.payment {
@@ -259,11 +267,11 @@ async fn recover_any(country: &mut Country) -> Option<(Bill, Role, Done)> {
             country.read(&role, &path).await["payments"][0]["payment"].take()
         }
     };
-    let done =
-        country.demand(&role, "recover", json!({"payment": payment, "file": country.case_number()})).await;
+    let fields = json!({"payment": payment, "amount": amount.map(yuan), "file": country.case_number()});
+    let done = country.demand(&role, "recover", fields).await;
     country.bill_mut(&bill.number).is_recovered = true;
-    book(country, &bill, &done);
-    Some((bill, role, done))
+    book(country, bill, &done);
+    Some((role, done))
 }
 
 pub async fn recover(country: &mut Country) -> Option<()> {

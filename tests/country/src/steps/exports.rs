@@ -7,7 +7,7 @@ use crate::deployment::ledger::Role;
 use crate::deployment::programs::Invocation;
 use crate::expected::enrolment::{Verdict, verdict};
 use crate::parties::people::Status;
-use crate::parties::register::Export;
+use crate::parties::register::{Entry, Export};
 use crate::story::Subject;
 use rand::seq::{IndexedRandom, IteratorRandom, SliceRandom};
 use serde_json::Value;
@@ -73,13 +73,44 @@ pub async fn deliver_latest(country: &mut Country, code: &'static str) {
 pub async fn load_newcomer(country: &mut Country, index: usize) {
     let entry = country.insurance_of(index).expect("an insurance");
     let export = Export::from([(index, vec![entry])]);
-    let output = until_reached(country, command(country, country.province(entry.area).code, &export)).await;
+    let output =
+        until_reached(country, command(country, &Role::Province(country.province(entry.area).code), &export))
+            .await;
     assert_eq!(output.code, Some(0), "the load of person {index}: {output:?}");
     country.note_arrival(index, entry);
 }
 
+/// A city's own system loads one row, which must change the person. Returns none if a retained refund holds that back.
+pub async fn load_in_city(country: &mut Country, index: usize, entry: Entry) -> Option<()> {
+    let export = Export::from([(index, vec![entry])]);
+    let output = until_reached(country, command(country, &Role::System(entry.area), &export)).await;
+    let rejects = rejects(&output);
+    let rejection = rejects.lines().nth(1);
+    follow(country, country.province(entry.area).code, index, Verdict::Changes(entry), rejection);
+    rejection.is_none().then_some(())
+}
+
+/// A province loads the row of a person with a new card, which names the `former` number.
+pub async fn load_new_card(country: &Country, index: usize, former: &str) {
+    let person = &country.people[index];
+    let table = format!(
+        "CERTNO,INSUTYPE,POOLAREA_NO,FORMER_CERTNO\n{},390,{},{former}\n",
+        person.number, person.area
+    );
+    let office = Role::Province(country.province(person.area).code);
+    let output = until_reached(country, load_command(country, &office, &table).and(&["--known-only"])).await;
+    assert_eq!(output.code, Some(0), "the new card of person {index}: {output:?}");
+}
+
+/// The rejected rows of a load that has come to its end.
+fn rejects(output: &program::CommandOutput) -> String {
+    assert!(matches!(output.code, Some(0 | 3)), "a load: {output:?}");
+    let report: Value = serde_json::from_str(&output.stdout).expect("a report");
+    report["rejects"].as_str().map(|file| fs::read_to_string(file).expect("a file")).unwrap_or_default()
+}
+
 /// Writes a file as the platform does, and returns the command that loads it.
-fn command(country: &Country, code: &'static str, export: &Export) -> Invocation {
+fn command(country: &Country, office: &Role, export: &Export) -> Invocation {
     // A platform's rows have the time of their export, so no two files are equal.
     let serial = country.next_serial();
     let mut table = HEADINGS.to_owned();
@@ -97,9 +128,13 @@ fn command(country: &Country, code: &'static str, export: &Export) -> Invocation
         }
         table += &format!("{number},390,{},1,0,{serial}\n", entries[0].area);
     }
-    let file = country.folder.join(format!("export-{code}-{serial}.csv"));
+    load_command(country, office, &table)
+}
+
+fn load_command(country: &Country, office: &Role, table: &str) -> Invocation {
+    let file = country.folder.join(format!("export-{}.csv", country.next_serial()));
     fs::write(&file, table).expect("written");
-    let certs = country.ledger.certificates.folder_of(&Role::Province(code).name());
+    let certs = country.ledger.certificates.folder_of(&office.name());
     let key = country.folder.join("province-32/person.key");
     Invocation::new(
         program::gongji(),
@@ -130,12 +165,8 @@ async fn load(country: &mut Country, code: &'static str) {
     country.story.subject = Subject::default();
     read_answers(country).await;
     let export = country.province(code).register.last_loaded.clone();
-    let verdicts: Vec<(usize, Verdict)> = export
-        .iter()
-        .map(|(person, rows)| {
-            (*person, verdict(&country.people[*person], country.gives(*person), code, rows))
-        })
-        .collect();
+    let verdicts: Vec<(usize, Verdict)> =
+        export.iter().map(|(person, rows)| (*person, verdict(country, *person, code, rows))).collect();
     let family = |person: usize| country.people[person].family;
     let is_unconcerned = |patient: &usize| {
         verdicts
@@ -149,12 +180,10 @@ async fn load(country: &mut Country, code: &'static str) {
         .filter(|patient| !country.are_tills_closed && is_unconcerned(patient))
         .choose(&mut country.rng);
 
-    let loading = until_reached(country, command(country, code, &export).and(&["--known-only"]));
+    let loading =
+        until_reached(country, command(country, &Role::Province(code), &export).and(&["--known-only"]));
     let (output, _) = tokio::join!(loading, async { till::settle_for(country, patient?).await });
-    assert!(matches!(output.code, Some(0 | 3)), "the load of {code}: {output:?}");
-    let report: Value = serde_json::from_str(&output.stdout).expect("a report");
-    let rejects =
-        report["rejects"].as_str().map(|file| fs::read_to_string(file).expect("a file")).unwrap_or_default();
+    let rejects = rejects(&output);
     for (person, verdict) in verdicts {
         let rejection = rejects.lines().find(|line| line.contains(&country.people[person].number));
         follow(country, code, person, verdict, rejection);

@@ -1,7 +1,7 @@
 //! The country's parties, and its first two days.
 
 use super::enrolment::{FAMILIES, add_person};
-use super::{exports, families};
+use super::{direct, exports, families};
 use crate::calendar::{self, Clock};
 use crate::country::Country;
 use crate::deployment::certificates::write_secret;
@@ -106,6 +106,7 @@ pub async fn register(country: &mut Country) {
         for area in areas {
             country.demand(&Role::Nation, "register_area", json!({"area": area})).await;
             country.demand(&Role::Nation, "set_area_open", json!({"area": area, "from": tomorrow})).await;
+            set_tariffs(country, province, area).await;
         }
         country
             .demand(&Role::Nation, "adjust_prepayment", json!({"province": province, "size": "1000.00"}))
@@ -133,6 +134,18 @@ pub async fn register(country: &mut Country) {
     country.demand(&Role::Nation, "set_policy", policy["set_policy"].take()).await;
 }
 
+/// A province sets the resident premium of an area for all years that a run can meet.
+async fn set_tariffs(country: &mut Country, province: &'static str, area: &str) {
+    let today = country.clock.today();
+    for year in today.year()..today.year() + 3 {
+        let tariff = json!({
+            "area": area, "premium": "PREMIUM_RESIDENT", "year": year, "exactly": crate::money::yuan(direct::PREMIUM),
+            "effective": calendar::midnight(calendar::add_days(today, 1)),
+        });
+        country.demand(&Role::Province(province), "set_tariff", tariff).await;
+    }
+}
+
 async fn record_key(country: &Country) {
     let key = country.folder.join("national.key");
     write_secret(&key, PERSON_KEY);
@@ -149,6 +162,7 @@ pub async fn plan_mergers(country: &mut Country) {
         |area, day| json!({"area": area, "pool": POOL, "month": calendar::month(day), "file": "GZ-1"});
     let role = Role::Province(province);
     country.demand(&Role::Nation, "register_area", json!({"area": POOL})).await;
+    set_tariffs(country, province, POOL).await;
     let closed = crate::expected::Refusals::default().certain(true, "AREA_CLOSED");
     country.ask(&role, "merge_area", merger(cities[0], first), closed).await;
     country

@@ -1,7 +1,7 @@
 //! People get new ids, for good reasons and by mistake.
 
 use super::enrolment::{self, FAMILIES};
-use super::till;
+use super::{exports, till};
 use crate::applications::read_answers;
 use crate::country::Country;
 use crate::deployment::ledger::Role;
@@ -46,6 +46,19 @@ pub async fn get_new_card(country: &mut Country) -> Option<()> {
     let id = hand_out_card(country, index, country.card_number());
     let fields = json!({"person": person.id, "new_id": id, "file": country.case_number()});
     change_id(country, index, "replace_id", fields).await;
+    Some(())
+}
+
+/// A child with a donor gets her identity number. The ledger hears of that only by the export.
+pub async fn number_newborn(country: &mut Country) -> Option<()> {
+    let (index, child) = country.pick_living(|country, index| {
+        country.is_current(index)
+            && country.people[index].account_area.is_none()
+            && country.bridges_gap(index)
+    })?;
+    hand_out_card(country, index, country.card_number());
+    exports::load_new_card(country, index, &child.number).await;
+    till::settle_for(country, index).await;
     Some(())
 }
 

@@ -1,6 +1,8 @@
 //! Employees keep their resident insurance at home, and are now and then between two jobs. No office does anything about it.
 
+use super::enrolment::{end_insurance, insure};
 use super::{exports, families, quotas, till};
+use crate::applications::read_answers;
 use crate::country::Country;
 use crate::parties::people::{Insurance, Status};
 use crate::parties::register::Entry;
@@ -8,7 +10,9 @@ use crate::story::Subject;
 use rand::seq::IteratorRandom;
 
 pub const AID_IN_GAP: &str = "a donor who is insured twice keeps her relations between two jobs";
-pub const RESIDENT_IN_GAP: &str = "an employee who gives nothing is a resident between two jobs";
+pub const AID_IN_ARREARS: &str = "a beneficiary who is insured twice keeps her donors in arrears";
+pub const HOME_FOR_GOOD: &str = "an employee with relations becomes a resident after three months";
+pub const RESIDENT_IN_GAP: &str = "an employee without relations is a resident between two jobs";
 
 fn home_of(country: &Country, person: usize) -> Option<Entry> {
     country.provinces.iter().find_map(|province| province.register.at_home.get(&person).copied())
@@ -36,10 +40,26 @@ fn add_home(country: &mut Country, person: usize) -> Option<Entry> {
 
 /// The employer stops paying, both provinces export, and the next employer begins.
 pub async fn change_employer(country: &mut Country) -> Option<()> {
-    let (index, person) = country.pick_person(|person| person.insurance == Insurance::Employee)?;
+    let (index, _) = country.pick_person(|person| person.insurance == Insurance::Employee)?;
+    let status = if country.chance(0.6) { Status::Stopped } else { Status::Arrears };
+    pass_gap(country, index, status).await
+}
+
+/// The employer of a beneficiary pays late.
+pub async fn fall_into_arrears(country: &mut Country) -> Option<()> {
+    let (index, _) = country.pick_living(|country, index| {
+        country.is_current(index)
+            && families::is_employee(country, index)
+            && country.bridges_gap(index)
+            && !country.gives(index)
+    })?;
+    pass_gap(country, index, Status::Arrears).await
+}
+
+async fn pass_gap(country: &mut Country, index: usize, status: Status) -> Option<()> {
+    let person = country.people[index].clone();
     let job = country.insurance_of(index)?;
     let home = home_of(country, index).or_else(|| add_home(country, index))?;
-    let status = if country.chance(0.6) { Status::Stopped } else { Status::Arrears };
     country.tell(format!("the job of person {index} is {status:?}"));
     country.province_mut(job.area).register.enter(index, Entry { status, ..job });
     for area in [job.area, home.area] {
@@ -52,6 +72,11 @@ pub async fn change_employer(country: &mut Country) -> Option<()> {
     if let Some(relation) = given(country) {
         country.story.counts.add(AID_IN_GAP);
         till::settle_for(country, country.relations[relation].beneficiary).await;
+    } else if country.bridges_gap(index) {
+        if status == Status::Arrears {
+            country.story.counts.add(AID_IN_ARREARS);
+        }
+        till::settle_for(country, index).await;
     } else if country.people[index].insurance == Insurance::Resident {
         country.story.counts.add(RESIDENT_IN_GAP);
     }
@@ -67,4 +92,64 @@ pub async fn change_employer(country: &mut Country) -> Option<()> {
         Some(relation) => quotas::raise(country, relation).await,
         None => families::bind_relative(country, index).await,
     }
+}
+
+/// A donor gives up her job, and is a resident in another province from now on. Her quotas go on paying for three months.
+pub async fn go_home(country: &mut Country) -> Option<()> {
+    let (index, person) = country.pick_living(|country, index| {
+        country.is_current(index) && families::is_employee(country, index) && country.gives(index)
+    })?;
+    let elsewhere = country.provinces.iter().filter(|province| !province.areas.contains(&person.area));
+    let home = elsewhere.flat_map(|province| province.areas).choose(&mut country.rng)?;
+    read_answers(country).await;
+    end_insurance(country, index, Status::Stopped);
+    insure(country, index, Insurance::Resident, home);
+    for area in [person.area, home] {
+        exports::deliver_latest(country, country.province(area).code).await;
+    }
+    let relation = country.relations.iter().find(|relation| relation.is_active && relation.donor == index)?;
+    till::settle_for(country, relation.beneficiary).await;
+    Some(())
+}
+
+/// Three months after the last gap has begun, the exports make residents of those who have found no job.
+pub async fn end_gaps(country: &mut Country, waiting: &[usize]) {
+    exports::catch_up(country).await;
+    for &index in waiting {
+        country.story.subject = Subject::family(country.people[index].family);
+        country.ensure(country.is_current(index), "a resident is locked out for ever");
+        country.story.counts.add(HOME_FOR_GOOD);
+    }
+}
+
+/// The residents whom the ledger still has as employees, because they have relations.
+pub fn waiting(country: &Country) -> Vec<usize> {
+    let is_waiting = |index: &usize| {
+        country.people[*index].gap_since.is_some()
+            && country.bridges_gap(*index)
+            && country.insurance_of(*index).is_some_and(|entry| entry.insurance == Insurance::Resident)
+    };
+    (0..country.people.len()).filter(is_waiting).collect()
+}
+
+/// An employee with relations takes a job in the next city. Each city loads its own export, with its own certificate.
+pub async fn change_city(country: &mut Country) -> Option<()> {
+    let (index, person) = country.pick_living(|country, index| {
+        let person = &country.people[index];
+        country.is_current(index)
+            && families::is_employee(country, index)
+            && country.bridges_gap(index)
+            && person.account_area == Some(person.area)
+            && !country.is_inside(index)
+    })?;
+    let job = country.insurance_of(index)?;
+    let area = country.province(job.area).areas.into_iter().find(|other| *other != job.area)?;
+    read_answers(country).await;
+    insure(country, index, Insurance::Employee, area);
+    exports::load_in_city(country, index, Entry { status: Status::Stopped, ..job }).await?;
+    exports::load_in_city(country, index, Entry { area, ..job }).await?;
+    country.story.subject = Subject::family(person.family);
+    let relation = country.relations.iter().find(|relation| relation.is_active && relation.donor == index);
+    till::settle_for(country, relation.map_or(index, |relation| relation.beneficiary)).await;
+    Some(())
 }

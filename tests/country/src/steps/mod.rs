@@ -12,7 +12,7 @@ pub mod families;
 pub mod founding;
 pub mod ids;
 mod institutions;
-mod jobs;
+pub mod jobs;
 mod lives;
 pub mod quotas;
 pub mod revisions;
@@ -53,6 +53,7 @@ pub static STEPS: &[Step] = steps![
     12 till::reverse_cancellation,
     10 revisions::outage,
     10 revisions::refund_in_part,
+    10 revisions::cancel_recovered,
     10 revisions::collect_premium,
     14 direct::settle,
     3 direct::settle_at_once,
@@ -78,9 +79,13 @@ pub static STEPS: &[Step] = steps![
     2 lives::suspend_for_a_while,
     4 jobs::insure_at_home,
     10 jobs::change_employer,
+    10 jobs::fall_into_arrears,
+    10 jobs::change_city,
+    4 jobs::go_home,
     4 exports::write,
     12 exports::load_next,
     2 ids::get_new_card,
+    10 ids::number_newborn,
     1 ids::correct_wrong_number,
     1 ids::mistype_number,
     1 ids::join_strangers,
@@ -100,12 +105,14 @@ pub fn rare_outcomes() -> Vec<String> {
         exports::REPEATED,
         families::MOVED_BY_BINDING,
         jobs::AID_IN_GAP,
+        jobs::AID_IN_ARREARS,
+        jobs::HOME_FOR_GOOD,
         jobs::RESIDENT_IN_GAP,
         RETURNED_LATE,
         revisions::CASH_IN_OUTAGE,
         revisions::PREMIUM_COLLECTED,
         revisions::PREMIUM_REFUNDED,
-        till::RECOVERY_STANDS,
+        till::RECOVERED_CANCELLED,
         quotas::EXPIRY_SET,
         quotas::UNCOVERED,
         ids::TRUE_OWNER_ENROLLED,

@@ -52,7 +52,8 @@ pub async fn outage(country: &mut Country) -> Option<()> {
 /// A patient returns some of the medicine, perhaps during an outage. The cashier may take that back.
 pub async fn refund_in_part(country: &mut Country) -> Option<()> {
     let hospital = hospital(country);
-    let bill = country.pick_bill(|_, bill| bill.hospital == hospital && bill.aid > 1)?;
+    let bill =
+        country.pick_bill(|_, bill| bill.hospital == hospital && bill.aid > 1 && !bill.is_recovered)?;
     read_answers(country).await;
     let part = country.rng.random_range(1..bill.aid);
     let outage = country.chance(0.3).then(Vec::new);
@@ -64,6 +65,20 @@ pub async fn refund_in_part(country: &mut Country) -> Option<()> {
         add_to_aid(country, &bill, part).await;
     }
     Some(())
+}
+
+/// The agency recovers a part of a bill, and the hospital cancels the bill during an outage. The timer returns the rest.
+pub async fn cancel_recovered(country: &mut Country) -> Option<()> {
+    let hospital = hospital(country);
+    let bill =
+        country.pick_bill(|_, bill| bill.hospital == hospital && bill.aid > 1 && !bill.is_recovered)?;
+    let part = country.rng.random_range(1..bill.aid);
+    direct::recover_bill(country, &bill, Some(part)).await?;
+    country.integrated().outage = Some(Vec::new());
+    let cancelled = till::cancel_recovered(country, &bill).await;
+    country.integrated().outage = None;
+    country.run_timer().await;
+    cancelled
 }
 
 async fn add_to_aid(country: &mut Country, bill: &Bill, more: Fen) {
@@ -92,8 +107,11 @@ pub async fn collect_premium(country: &mut Country) -> Option<()> {
     let year = country.clock.today().year() + country.rng.random_range(0..2);
     let amount = country.amount(100);
     let legs = country.due_legs(patient, amount);
-    let is_paid = country.bills.iter().any(|bill| bill.patient == patient && bill.premium_year == Some(year));
-    let due = if total(&legs) == amount && !is_paid { amount } else { 0 };
+    let standing = country.bills.iter().filter(|other| {
+        (other.patient, other.province, other.premium_year) == (patient, bill.province, Some(year))
+    });
+    let is_within_tariff = standing.map(|other| other.premium).sum::<Fen>() + amount <= direct::PREMIUM;
+    let due = if total(&legs) == amount && is_within_tariff { amount } else { 0 };
 
     let insurer = Role::Insurer(person.area);
     let row = AidRow::new(insurer.clone(), patient, json!({"premium": "PREMIUM_RESIDENT", "year": year}));
@@ -122,6 +140,7 @@ pub async fn collect_premium(country: &mut Country) -> Option<()> {
         country.story.counts.add(PREMIUM_REFUNDED);
     } else {
         country.bill_mut(&bill.number).premium_year = Some(year);
+        country.bill_mut(&bill.number).premium = amount;
     }
     Some(())
 }

@@ -19,7 +19,7 @@ const TROUBLE_PROBABILITY: f64 = 0.35;
 const REVERSAL_TIMEOUT: Duration = Duration::from_secs(120);
 /// The words with which a refusal says that the aid has gone back all the same, so that the till must take cash.
 const TAKE_CASH: &str = "此部分应收现金";
-pub const RECOVERY_STANDS: &str = "a hospital cannot cancel a recovered bill";
+pub const RECOVERED_CANCELLED: &str = "a hospital cancels a recovered bill";
 pub const LOST_BILL_HELD: &str = "the cancellation of a bill that a restore has lost is held";
 const PURPOSES: [&str; 3] = ["settlement", "cancellation", "reversal"];
 
@@ -125,20 +125,15 @@ async fn cancel_any(country: &mut Country) -> Option<(Bill, Row)> {
     cancel_row(country, &bill, &row, &Conduct::TROUBLES).await.map(|row| (bill, row))
 }
 
-/// The hospital tries to cancel and to reverse a bill that its agency has recovered, in order to settle it anew.
+/// The hospital cancels a bill that its agency has recovered, in whole or in part. The donors get the rest back.
 pub async fn cancel_recovered(country: &mut Country, bill: &Bill) -> Option<()> {
-    let hospital = &country.hospitals[bill.hospital?];
-    let row = hospital.rows.iter().find(|row| row.setl_id == bill.number)?;
-    let cancellation = json!({"psn_no": row.psn_no, "setl_id": row.setl_id, "mdtrt_id": row.mdtrt_id});
-    let reversal = json!({"psn_no": row.psn_no, "omsgid": row.msgid, "oinfno": treatment(row).settle});
-    let messages = [(treatment(row).cancel, cancellation), (REVERSAL, reversal)];
-    for message in
-        messages.map(|(infno, data)| country.message(hospital.code(), infno, json!({"data": data})))
-    {
-        let answer = send(country, bill, "undoing", &message, &[]).await?;
-        country.ensure(answer["infcode"] != 0, "a recovered bill must stay as it is");
-    }
-    country.story.counts.add(RECOVERY_STANDS);
+    let row = country.hospitals[bill.hospital?].rows.iter().rfind(|row| row.bill() == bill.number)?.clone();
+    // Unlike the recovery, this refund refills the quotas.
+    country.bill_mut(&bill.number).is_recovered = false;
+    let cancellation = cancel_row(country, bill, &row, &[]).await;
+    country.bill_mut(&bill.number).is_recovered = true;
+    country.ensure(cancellation?.aid == -row.aid, "the till must pay out no cash for aid");
+    country.story.counts.add(RECOVERED_CANCELLED);
     Some(())
 }
 

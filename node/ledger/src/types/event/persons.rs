@@ -24,8 +24,8 @@ impl Event {
             | Event::PayoutReturned { person, .. }
             | Event::PersonMoved { person, .. }
             | Event::TransferApplied { person, .. }
-            | Event::Suspended { party: Party::Person(person) }
-            | Event::SuspensionLifted { party: Party::Person(person) }
+            | Event::Suspended { party: Party::Person(person), .. }
+            | Event::SuspensionLifted { party: Party::Person(person), .. }
             | Event::QuotaReturned { donor: person, .. }
             | Event::CreditBooked { person, .. }
             | Event::CoverageSet { person, .. }

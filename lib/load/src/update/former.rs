@@ -1,0 +1,92 @@
+//! The former document that a row may name, as for a newborn who has got her identity number. An export replaces an id only
+//! where a slip can move no money and join no two persons. The desk decides the other cases.
+
+use crate::agency::{Agency, Presence};
+use crate::book::BookRows;
+use crate::book::cells::PersonColumns;
+use client::v1;
+use runtime::CliError;
+use serde::{Deserialize, Serialize};
+use std::cell::RefCell;
+use std::collections::HashMap;
+use uuid::{Bytes, Uuid};
+
+const COLUMNS: PersonColumns = PersonColumns { id: "", kind: "former_cert_type", number: "former_certno" };
+/// The length of the number of an identity card.
+const CARD_DIGITS: usize = 18;
+
+/// A former document.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
+pub(super) struct Former {
+    pub id: Bytes,
+    is_identity_number: bool,
+}
+
+impl Former {
+    /// Reads the current row. None if it names no other document than the person's.
+    pub fn read(rows: &BookRows, person: Uuid) -> Result<Option<Former>, String> {
+        let Some((id, document)) =
+            super::row::if_filled(rows, COLUMNS.number, |_| rows.unchecked_document(COLUMNS))?
+        else {
+            return Ok(None);
+        };
+        let is_identity_number = document.is_identity_card() && document.number().len() == CARD_DIGITS;
+        Ok((id != person).then_some(Former { id: id.into_bytes(), is_identity_number }))
+    }
+}
+
+/// For each former document that could be replaced, the one person whom the file names with it. None if the file also gives
+/// it to somebody else, or has it as a present document.
+#[derive(Default)]
+pub(super) struct Claims(RefCell<HashMap<Bytes, Option<Bytes>>>);
+
+impl Claims {
+    pub fn add(&self, former: Former, person: Bytes) {
+        if !former.is_identity_number {
+            let mut claims = self.0.borrow_mut();
+            claims.entry(former.id).or_insert(Some(person)).take_if(|first| *first != person);
+        }
+    }
+
+    pub fn note_present(&self, person: Bytes) {
+        self.0.borrow_mut().entry(person).and_modify(|claim| *claim = None);
+    }
+
+    fn is_clear(&self, former: Former) -> bool {
+        self.0.borrow().get(&former.id).is_some_and(Option::is_some)
+    }
+}
+
+/// The record that takes the id of a person whom the ledger does not know. `formers` are the enrolled ones of the documents
+/// that her rows name. The inner error is the reason why the desk must decide.
+pub(super) async fn record_to_rename(
+    agency: &Agency,
+    claims: &Claims,
+    formers: &[(Former, Presence)],
+) -> Result<Result<v1::Person, String>, CliError> {
+    let (former, _) = formers[0];
+    let id = Uuid::from_bytes(former.id);
+    let record = agency.person(id).await?.filter(|record| agency.scope.insures(record));
+    let obstacle = match record {
+        _ if former.is_identity_number => tr!("it is an identity number"),
+        _ if !claims.is_clear(former) || formers.iter().any(|(other, _)| *other != former) => {
+            tr!("other rows of the file contradict this one")
+        }
+        None => tr!("another agency insures its holder"),
+        Some(record) if record.person != id.to_string() => tr!("it was already replaced by another document"),
+        Some(record) if record.account.is_some() => tr!("its holder has a personal account"),
+        Some(record) => return Ok(Ok(record)),
+    };
+    Ok(Err(for_the_desk(&obstacle)))
+}
+
+pub(super) fn both_are_enrolled() -> String {
+    for_the_desk(&tr!("the new document has a record, too"))
+}
+
+fn for_the_desk(obstacle: &str) -> String {
+    tr!(
+        "the former document is in the ledger, and {obstacle}: let a clerk check it, and correct the id at the desk",
+        obstacle
+    )
+}

@@ -1,0 +1,230 @@
+//! Asks the ledger what it needs to judge the rows of one person.
+
+use super::change::{Change, ChangeKind};
+use super::former::{self, Claims, Former};
+use super::order::Statement;
+use super::plan::{Plan, Planner, insured_elsewhere, registered_as_dead};
+use super::row::Facts;
+use super::waiting::{self, Waiting};
+use super::{UnknownPersons, Update};
+use crate::agency::{Presence, describe_refusal};
+use client::v1::event::Kind;
+use client::{Insurance, InsuranceStatus as Status, Outcome, Reason, v1};
+use ledger::command::InsuranceStatus;
+use ledger::level;
+use runtime::CliError;
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+/// A row whose person can be read. Such rows are ordered by person, then by line.
+#[derive(PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
+pub(super) struct PersonLine {
+    pub person: uuid::Bytes,
+    pub line: u64,
+    /// The error is the reason why the other cells cannot be read.
+    pub facts: Result<Facts, String>,
+    pub former: Option<Former>,
+}
+
+/// The two rounds of lookups. A file may have a person under several ids, whose rows must be judged together.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Round {
+    /// By the ids of the file. It puts off the persons who have several ids, or would get another one.
+    FileIds,
+    /// These persons, by their current ids.
+    CurrentIds,
+}
+
+/// The result of looking a person up.
+pub(super) enum Finding {
+    PutOff { current_id: Uuid },
+    Judged { ends_relations: bool, plan: Result<Plan, String>, waiting: Vec<Waiting> },
+}
+
+impl From<Result<Plan, String>> for Finding {
+    fn from(plan: Result<Plan, String>) -> Finding {
+        Finding::Judged { ends_relations: false, plan, waiting: Vec::new() }
+    }
+}
+
+/// The rows of one person, with what is needed to judge them.
+pub(super) struct LookUp<'a> {
+    pub update: &'a Update<'a>,
+    pub planner: &'a Planner<'a>,
+    pub claims: &'a Claims,
+    pub rows: &'a [PersonLine],
+    pub round: Round,
+}
+
+impl LookUp<'_> {
+    fn id(&self) -> Uuid {
+        Uuid::from_bytes(self.rows[0].person)
+    }
+
+    /// `formers` are those of the person's former documents that are enrolled.
+    pub async fn run(&self, presence: Presence, formers: &[(Former, Presence)]) -> Result<Finding, CliError> {
+        let person = match presence {
+            Presence::NotEnrolled if !formers.is_empty() => return self.judge_renamed(formers).await,
+            Presence::NotEnrolled => None,
+            _ => self.update.agency.person(self.id()).await?,
+        };
+        if let Some(v1::Person { person, former_ids, .. }) = &person
+            && self.round == Round::FileIds
+            && !former_ids.is_empty()
+            && let Ok(current_id) = person.parse()
+        {
+            return Ok(Finding::PutOff { current_id });
+        }
+        let is_unknown = person.is_none() && matches!(presence, Presence::NotEnrolled | Presence::Untold);
+        if is_unknown && self.update.unknown == UnknownPersons::LeaveOut {
+            return Ok(Ok(Plan::LeftOut).into());
+        }
+
+        let finding = self.judge(person.as_ref(), presence).await?;
+        let is_other_record = |person: &v1::Person, former: Former| {
+            let id = Uuid::from_bytes(former.id).to_string();
+            person.person != id && !person.former_ids.contains(&id)
+        };
+        let has_two_records =
+            person.is_some_and(|person| formers.iter().any(|(former, _)| is_other_record(&person, *former)));
+        // A death or a termination does not wait for the desk.
+        if has_two_records && matches!(finding, Finding::Judged { ends_relations: false, plan: Ok(_), .. }) {
+            return Ok(Err(former::both_are_enrolled()).into());
+        }
+        Ok(finding)
+    }
+
+    /// Judges the rows by the record of the former document, which first gets the new id.
+    async fn judge_renamed(&self, formers: &[(Former, Presence)]) -> Result<Finding, CliError> {
+        if self.round == Round::FileIds {
+            // Only then is it known if the file also has the former document as a present one.
+            return Ok(Finding::PutOff { current_id: self.id() });
+        }
+        let record = match former::record_to_rename(self.update.agency, self.claims, formers).await? {
+            Ok(record) => record,
+            Err(reason) => return Ok(Err(reason).into()),
+        };
+        let (former, presence) = formers[0];
+        let mut finding = self.judge(Some(&record), presence).await?;
+        if let Finding::Judged { plan: Ok(plan), .. } = &mut finding {
+            let replacement = Change::ReplaceId { former: former.id };
+            match plan {
+                Plan::Changes { changes, .. } => changes.insert(0, replacement),
+                _ => *plan = Plan::Changes { line: self.rows[0].line, changes: vec![replacement] },
+            }
+        }
+        Ok(finding)
+    }
+
+    async fn judge(&self, person: Option<&v1::Person>, presence: Presence) -> Result<Finding, CliError> {
+        // A row that cannot be read may be the one that counts, so nothing follows from the others.
+        let statements = self.rows.iter().map(|row| match &row.facts {
+            Ok(facts) => Ok(Statement { line: row.line, facts: facts.clone() }),
+            Err(_) => Err(tr!("line {} has the same person, and cannot be read", row.line)),
+        });
+        let plan =
+            statements.collect::<Result<_, _>>().and_then(|rows| self.planner.plan(rows, person, presence));
+        let Ok(plan) = plan else { return Ok(plan.into()) };
+        let waiting = self.waiting_rows(presence, &plan).await?;
+        let Plan::Changes { changes, line } = &plan else {
+            return Ok(Finding::Judged { ends_relations: false, plan: Ok(plan), waiting });
+        };
+        let row = self.rows.iter().find(|row| row.line == *line).and_then(|row| row.facts.as_ref().ok());
+        let row = row.expect("the plan has one of the rows");
+
+        let mut ends_relations = changes.iter().any(|change| change.kind().ends_insurance());
+        match changes.first() {
+            Some(Change::Enrol { kind: ChangeKind::Confirmed, insurance, .. }) => {
+                ends_relations |= person.is_some_and(|person| person.insurance() != *insurance);
+            }
+            // The record is another agency's, so only a forecast tells what the enrolment would do.
+            Some(enrolment @ Change::Enrol { kind: ChangeKind::Arrived | ChangeKind::Enrolled, .. })
+                if presence != Presence::NotEnrolled =>
+            {
+                let new_job = self.new_job(row, presence).await?;
+                if let NewJob::Moves(changes) = new_job {
+                    return Ok(changes.map(|changes| Plan::Changes { line: *line, changes }).into());
+                }
+                match self.update.agency.forecast(enrolment.call(self.id())).await? {
+                    Outcome::Done(receipt) => {
+                        let mut events = receipt.events.iter();
+                        ends_relations |=
+                            events.any(|event| matches!(event.kind, Some(Kind::RelationReleased(_))));
+                    }
+                    outcome => return Ok(plan_after_refusal(&outcome, row, &new_job).into()),
+                }
+            }
+            _ => {}
+        }
+        // The gaps that have begun at an activation all end on one day.
+        let gap_is_over = self.update.agency.has_level(level::GAPS_KEEP_RELATIONS)
+            && waiting::is_resident(row)
+            && presence.insurance().is_some_and(|present| present.is_in_gap() && !present.bridges_gap);
+        Ok(Finding::Judged { ends_relations: ends_relations && !gap_is_over, plan: Ok(plan), waiting })
+    }
+
+    async fn waiting_rows(&self, presence: Presence, plan: &Plan) -> Result<Vec<Waiting>, CliError> {
+        let residents = self.rows.iter().filter(|row| row.facts.as_ref().is_ok_and(waiting::is_resident));
+        let mut residents = residents.peekable();
+        if residents.peek().is_none()
+            || !presence.insurance().is_some_and(|present| waiting::is_between_jobs(present, plan))
+        {
+            return Ok(Vec::new());
+        }
+        let person = self.id();
+        let found = self.update.agency.reader().find_enrolled(vec![person.to_string()]).await?.value;
+        let until = found.first().and_then(|found| found.kept_until?.try_into().ok());
+        Ok(residents.map(|row| Waiting { line: row.line, person, until }).collect())
+    }
+
+    /// Asks if an area's row is a new job of somebody whom another area of the province has stopped (rule `move-new-job`).
+    async fn new_job(&self, row: &Facts, presence: Presence) -> Result<NewJob, CliError> {
+        let agency = self.update.agency;
+        let is_stopped = presence
+            .insurance()
+            .is_some_and(|present| present.is_in_gap() && present.status == InsuranceStatus::Stopped);
+        if !is_stopped
+            || agency.scope.is_province()
+            || (row.insurance, row.status) != (Insurance::Employee, Status::Normal)
+            || !agency.has_level(level::NEW_JOB_IS_A_MOVE)
+        {
+            return Ok(NewJob::No);
+        }
+        let change = Change::Move { to: agency.scope.code.clone() };
+        if !agency.may_send(change.call(self.id())).await? {
+            return Ok(NewJob::NotForStaff);
+        }
+        Ok(match agency.forecast(change.call(self.id())).await? {
+            Outcome::Refused(refused) if refused.reason == Reason::NotPermitted => NewJob::No,
+            Outcome::Refused(refused) => NewJob::Moves(Err(describe_refusal(&refused))),
+            _ => {
+                let changes = [change, Change::SetStatus(Status::Normal)].into_iter();
+                NewJob::Moves(Ok(changes.chain(row.retired.map(Change::SetRetired)).collect()))
+            }
+        })
+    }
+}
+
+/// The answer to whether a row is a new job in the same province.
+enum NewJob {
+    No,
+    /// It may be, but only a system can report it.
+    NotForStaff,
+    /// It is. The error is the reason why the move must wait.
+    Moves(Result<Vec<Change>, String>),
+}
+
+/// What becomes of the rows of a person whom the ledger would not enrol.
+fn plan_after_refusal(outcome: &Outcome, row: &Facts, new_job: &NewJob) -> Result<Plan, String> {
+    let Outcome::Refused(refused) = outcome else { return Err(insured_elsewhere()) };
+    match refused.reason {
+        Reason::PersonDeceased if row.status == Status::Deceased => Ok(Plan::LeftOut),
+        Reason::PersonDeceased => Err(registered_as_dead()),
+        Reason::PersonEnrolled if matches!(new_job, NewJob::NotForStaff) => Err(tr!(
+            "a new job in the same province is a move, which staff cannot report: load the row with the certificate of \
+             the area's system"
+        )),
+        Reason::PersonEnrolled => Ok(Plan::Conflict(row.clone())),
+        _ => Err(describe_refusal(refused)),
+    }
+}

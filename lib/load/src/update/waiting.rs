@@ -1,0 +1,50 @@
+//! The resident insurances that wait, because an employee keeps her relations through a gap (rule `person-between-jobs`).
+
+use super::change::Change;
+use super::plan::Plan;
+use super::row::Facts;
+use crate::book::Book;
+use client::{Insurance, InsuranceStatus as Status};
+use ledger::rules::insurer::Present;
+use runtime::CliError;
+use std::path::PathBuf;
+use std::time::SystemTime;
+use uuid::Uuid;
+
+/// A row that a later export must bring again.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Waiting {
+    pub line: u64,
+    pub person: Uuid,
+    /// The end of the gap. Below rule level 9 it has none.
+    pub until: Option<SystemTime>,
+}
+
+pub(super) fn is_resident(row: &Facts) -> bool {
+    (row.insurance, row.status) == (Insurance::Resident, Status::Normal)
+}
+
+/// True if a person is between two jobs once a plan is carried out.
+pub(super) fn is_between_jobs(present: Present, plan: &Plan) -> bool {
+    let Plan::Changes { changes, .. } = plan else { return present.is_between_jobs() };
+    let in_gap = changes.iter().try_fold(present.is_in_gap(), |in_gap, change| match change {
+        Change::SetStatus(status) => Some(matches!(status, Status::Stopped | Status::Arrears)),
+        Change::Enrol { .. } | Change::Terminate | Change::RegisterDeath => None,
+        _ => Some(in_gap),
+    });
+    present.bridges_gap && present.insurance == ledger::command::Insurance::Employee && in_gap == Some(true)
+}
+
+/// Lists the rows beside the book, in place of the list of an earlier run. Returns the path, if there are any.
+pub(super) fn write(book: &Book, mut rows: Vec<Waiting>) -> Result<Option<PathBuf>, CliError> {
+    let path = book.path.with_extension("waiting.csv");
+    if rows.is_empty() && !path.exists() {
+        return Ok(None);
+    }
+    rows.sort();
+    let line = |Waiting { line, person, until }: &Waiting| {
+        format!("{line},{person},{}\n", until.map(crate::book::exported::format).unwrap_or_default())
+    };
+    files::replace(&path, &format!("line,person,until\n{}", rows.iter().map(line).collect::<String>()))?;
+    Ok((!rows.is_empty()).then_some(path))
+}

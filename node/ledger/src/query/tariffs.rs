@@ -1,0 +1,18 @@
+//! The premiums that the app cannot pay for lack of a tariff (rule `premium-app`).
+
+use crate::command::{Premium, Tariff};
+use crate::id::{Area, Province};
+use crate::state::State;
+
+/// The areas of a province and the years, of this one and the next, whose resident premium is offered at any amount. A tariff
+/// that begins later counts as set.
+pub fn missing(state: &State, province: Province) -> impl Iterator<Item = (Area, u16)> {
+    let year = state.time().day().month().year;
+    let areas = state.areas.iter().map(|(area, _)| *area);
+    let pools = areas.filter(move |area| area.province() == province && state.effective_area(*area) == *area);
+    pools.flat_map(move |area| [(area, year), (area, year + 1)]).filter(|&(area, year)| {
+        let last =
+            state.tariffs.get((area, Premium::Resident, year)).and_then(|record| record.versions.last());
+        last.is_none_or(|(_, tariff)| *tariff == Tariff::AnyAmount)
+    })
+}

@@ -1,0 +1,62 @@
+//! A keeper's stop of an account, beside the suspension of its owner (rule `suspension-account`).
+
+use super::{Areas, PersonNo, PersonRecord, State, Suspension};
+use crate::command::Caller;
+use crate::level;
+use alloc::boxed::Box;
+
+/// The suspensions that concern a person.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Suspensions {
+    /// That of the person.
+    pub person: Option<Suspension>,
+    /// The keeper's stop of the account (rule `suspension-account`).
+    pub account: Option<Suspension>,
+}
+
+impl PersonRecord {
+    /// True if nothing may be given or paid from the account, because it or its owner is suspended.
+    pub(crate) fn is_suspended(&self) -> bool {
+        self.suspended.is_some() || self.life().account_stop.is_some()
+    }
+
+    pub(crate) fn set_suspensions(&mut self, suspensions: Suspensions) {
+        self.suspended = suspensions.person.map(Box::new);
+        self.change_life(|life| life.account_stop = suspensions.account.map(Box::new));
+    }
+}
+
+impl State {
+    /// The suspensions of a person and of the account.
+    pub fn suspensions(&self, record: &PersonRecord) -> Suspensions {
+        self.suspensions_in(record, record.areas())
+    }
+
+    /// A keeper's suspension from before `level::KEEPER_STOPS_ACCOUNT` is stored as the person's, and counts as a stop.
+    fn suspensions_in(&self, record: &PersonRecord, areas: Areas) -> Suspensions {
+        let stored = record.suspended.as_deref().copied();
+        let is_keepers = |suspension: &Suspension| {
+            self.activation_of(level::KEEPER_STOPS_ACCOUNT).is_some_and(|activation| match suspension.by {
+                Some(Caller::Province(by)) => {
+                    suspension.since < activation.at
+                        && by == areas.account.province()
+                        && by != areas.insurance.province()
+                }
+                by => matches!(by, Some(Caller::Agency(_))),
+            })
+        };
+        match stored.filter(is_keepers) {
+            Some(stop) => Suspensions { person: None, account: Some(stop) },
+            None => Suspensions { person: stored, account: record.life().account_stop.as_deref().copied() },
+        }
+    }
+
+    /// Ends the stop of an account that is no longer in the province of the areas which its owner has `left`.
+    pub(super) fn end_stop_after_move(&mut self, person: PersonNo, left: Areas) {
+        let record = &self.persons[person];
+        let suspensions = self.suspensions_in(record, left);
+        let stays = record.paying_area().province() == left.account.province();
+        self.persons[person]
+            .set_suspensions(Suspensions { account: suspensions.account.filter(|_| stays), ..suspensions });
+    }
+}
