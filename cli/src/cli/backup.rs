@@ -6,6 +6,7 @@ mod folder;
 mod integrity;
 mod nodes;
 mod prune;
+mod replaced;
 mod save;
 mod service;
 mod verify;

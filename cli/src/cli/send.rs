@@ -113,6 +113,12 @@ pub async fn run(args: SendArgs) -> Result<Exit, CliError> {
             if args.output == Output::Table {
                 show::line(answer::done(&receipt, &caller, args.forecast));
             }
+            if receipt.events.iter().any(finds_no_original) {
+                show::warning(tr!(
+                    "nothing was undone: {caller} has sent no request with that id. If another office has, give --caller",
+                    caller
+                ));
+            }
             if let Some(now) = now.filter(|_| !args.forecast) {
                 now.wait().await;
             }
@@ -132,6 +138,11 @@ pub async fn run(args: SendArgs) -> Result<Exit, CliError> {
         Err(Error::Malformed { field, problem }) => Err(request.call.bad_field(&field, &problem)),
         Err(error) => Err(not_sent(error.into())),
     }
+}
+
+fn finds_no_original(event: &proto::v1::Event) -> bool {
+    use proto::v1::{Original, event::Kind};
+    matches!(&event.kind, Some(Kind::Reversed(reversed)) if reversed.found() == Original::NotArrived)
 }
 
 /// Puts the cluster's time in the place of each "now".

@@ -87,7 +87,7 @@ impl Choice {
     /// Fails if a plan would give up the work of a later cluster, unless `--until` says so.
     pub fn check_not_replaced(&self, plan: &RestorePlan) -> Result<(), CliError> {
         for folder in self.folders().filter(|_| self.until.is_none()) {
-            if let Some(successor) = super::service::successor(folder, &plan.backup.cluster, plan.until)? {
+            if let Some(successor) = super::replaced::successor(folder, &plan.backup.cluster, plan.until)? {
                 let message = tr!(
                     "a restore has replaced this cluster by {successor}, which has worked since",
                     successor

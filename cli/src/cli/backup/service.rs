@@ -4,9 +4,9 @@
 //! is archived meanwhile, because that can take hours. A run succeeds only if the folder restores up to its start, and
 //! then tells the cluster so.
 
-use super::integrity::{NamedFile, named_files};
 use super::nodes::try_each_node;
 use super::prune::{Retention, prune, remove_remains};
+use super::replaced::{schedule_path, successor};
 use super::save::{self, Proof};
 use super::{archive, backup_error, blocking, integrity};
 use crate::cli_error::{CliError, Exit, from_fault};
@@ -17,7 +17,7 @@ use files::PartialFile;
 use futures::{FutureExt, TryFutureExt};
 use ledger::Stamp;
 use node::host::clock;
-use node::offline::backup::{BackupFolder, Restore};
+use node::offline::backup::BackupFolder;
 use proto::v1;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
@@ -94,20 +94,6 @@ pub(super) async fn run(args: &RunArgs) -> Result<Exit, CliError> {
     let time = time.and_then(|time| node::wire::stamp_from_proto("time", &time).ok());
     let Stamp(now) = time.ok_or_else(|| node.invalid_response("time"))?;
     Service { args, cluster, ledger, now }.run().await.map(|()| Exit::Done)
-}
-
-fn schedule_path(out: &Path, cluster: &str) -> PathBuf {
-    out.join(format!("{cluster}.schedule"))
-}
-
-/// The cluster that a restore has made in place of this one, if the service has run for it. That of a rehearsal has no service.
-pub(super) fn successor(out: &Path, cluster: &str, index: u64) -> Result<Option<String>, CliError> {
-    let is_successor = |other: &&NamedFile| {
-        other.cluster != cluster
-            && Restore::of(&other.cluster).is_some_and(|restore| restore.begins > index)
-            && schedule_path(out, &other.cluster).exists()
-    };
-    Ok(named_files(out)?.iter().find(is_successor).map(|file| file.cluster.clone()))
 }
 
 fn check_not_replaced(out: &Path, cluster: &str, index: u64) -> Result<(), CliError> {

@@ -41,6 +41,9 @@ async fn a_doubtful_former_document_is_left_to_the_desk() {
         ("41", "TEST-8,390,410100,1,11010519491231002X\n", &["an identity number"]),
         ("41", "TEST-3,390,410100,1,TEST-2\n", &["has a record, too"]),
         ("41", "TEST-8,390,410100,1,TEST-4\n", &["already replaced"]),
+        ("41", "TEST-4,390,410100,1,\n", &["free_id"]),
+        ("41", "TEST-8,390,410100,死亡,TEST-2\n", &["would end"]),
+        ("41", "TEST-8,390,410100,1,Z410000001\n", &["former_cert_type"]),
         ("41", "TEST-8,390,410100,1,TEST-2\nTEST-2,390,410100,1,\n", &["contradict"]),
         ("41", "TEST-8,390,410100,1,TEST-2\nTEST-9,390,410100,1,TEST-2\n", &["contradict", "contradict"]),
     ] {

@@ -172,3 +172,11 @@ async fn the_resident_row_of_a_beneficiary_in_arrears_is_listed_as_waiting() {
     assert_eq!(secured.person("TEST-2").await.donors.len(), 1);
     secured.cluster.node.shutdown().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_export_of_another_city_is_refused() {
+    let secured = Secured::with_employees(1).await;
+    let output = secured.update("32", "TEST-1,310,320500,停保,,\n", &["--area", "320100"]).await;
+    output.failed(3, "only persons of other areas");
+    secured.cluster.node.shutdown().await;
+}

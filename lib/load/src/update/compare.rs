@@ -12,7 +12,7 @@ use crate::book::cells::PERSON;
 use crate::sorter::{ExternalSorter, SortedRows};
 use futures::{StreamExt, TryStreamExt, stream};
 use ledger::level;
-use runtime::CliError;
+use runtime::{CliError, Exit};
 use std::collections::{BTreeSet, HashMap};
 use std::pin::pin;
 use uuid::Uuid;
@@ -34,6 +34,8 @@ pub(super) async fn compare(update: &Update<'_>) -> Result<UpdatePlan, CliError>
     let claims = &Claims::default();
     let (mut lines, areas) = sort_by_person(update, &mut plan, claims)?;
     let pools = pools(agency, areas).await?;
+    let is_of_other_cities = !pools.is_empty()
+        && !pools.iter().any(|(area, pool)| agency.scope.contains(area) || agency.scope.contains(pool));
     let columns = Columns::of(&book.rows()?);
     let planner = &Planner {
         scope: &agency.scope,
@@ -65,7 +67,9 @@ pub(super) async fn compare(update: &Update<'_>) -> Result<UpdatePlan, CliError>
             match finding {
                 Finding::PutOff { current_id } => {
                     let person = current_id.into_bytes();
-                    rows.into_iter().try_for_each(|row| lines.add(PersonLine { person, ..row }))?;
+                    let is_replaced = person != rows[0].person;
+                    rows.into_iter()
+                        .try_for_each(|row| lines.add(PersonLine { person, is_replaced, ..row }))?;
                 }
                 Finding::Judged { ends_relations, plan: of_person, waiting } => {
                     plan.tally.waiting += waiting.len() as u64;
@@ -77,6 +81,16 @@ pub(super) async fn compare(update: &Update<'_>) -> Result<UpdatePlan, CliError>
             }
             pass.set(plan.tally.rows());
         }
+    }
+    if is_of_other_cities && plan.tally.left_out + plan.tally.passed_over == plan.tally.rows() {
+        let message = tr!(
+            "{place} has only persons of other areas than {area}; nothing was sent",
+            book.path.display(),
+            agency.scope.code
+        );
+        return Err(
+            CliError::new(Exit::Refused, message).next(tr!("load it with the certificate of its own area"))
+        );
     }
     Ok(plan)
 }
@@ -132,7 +146,7 @@ fn sort_by_person(
                 };
                 let person = person.into_bytes();
                 former.iter().for_each(|former| claims.add(*former, person));
-                lines.add(PersonLine { person, line, facts, former })?;
+                lines.add(PersonLine { person, line, facts, former, is_replaced: false })?;
             }
             Err(reason) => plan.reject(line, reason)?,
         }

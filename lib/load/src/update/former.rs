@@ -5,6 +5,7 @@ use crate::agency::{Agency, Presence};
 use crate::book::BookRows;
 use crate::book::cells::PersonColumns;
 use client::v1;
+use identity::DocumentFault;
 use runtime::CliError;
 use serde::{Deserialize, Serialize};
 use std::cell::RefCell;
@@ -30,6 +31,13 @@ impl Former {
         else {
             return Ok(None);
         };
+        let is_no_card = document.oddity().is_some_and(|fault| fault != DocumentFault::CheckDigit);
+        if is_no_card && rows.text(COLUMNS.kind).is_empty() {
+            return Err(rows.cell_error(
+                COLUMNS.number,
+                &tr!("it is no identity number: give its type in former_cert_type"),
+            ));
+        }
         let is_identity_number = document.is_identity_card() && document.number().len() == CARD_DIGITS;
         Ok((id != person).then_some(Former { id: id.into_bytes(), is_identity_number }))
     }
@@ -82,6 +90,16 @@ pub(super) async fn record_to_rename(
 
 pub(super) fn both_are_enrolled() -> String {
     for_the_desk(&tr!("the new document has a record, too"))
+}
+
+pub(super) fn would_end_relations() -> String {
+    for_the_desk(&tr!("the row would end its holder's relations"))
+}
+
+pub(super) fn has_come_back() -> String {
+    tr!(
+        "the ledger has replaced this document by another one: export the new one; if that is somebody else's, let a clerk free it at the desk (free_id)"
+    )
 }
 
 fn for_the_desk(obstacle: &str) -> String {

@@ -24,6 +24,8 @@ pub(super) struct PersonLine {
     /// The error is the reason why the other cells cannot be read.
     pub facts: Result<Facts, String>,
     pub former: Option<Former>,
+    /// True if the ledger has replaced the row's document by another one.
+    pub is_replaced: bool,
 }
 
 /// The two rounds of lookups. A file may have a person under several ids, whose rows must be judged together.
@@ -85,11 +87,16 @@ impl LookUp<'_> {
             let id = Uuid::from_bytes(former.id).to_string();
             person.person != id && !person.former_ids.contains(&id)
         };
-        let has_two_records =
-            person.is_some_and(|person| formers.iter().any(|(former, _)| is_other_record(&person, *former)));
         // A death or a termination does not wait for the desk.
-        if has_two_records && matches!(finding, Finding::Judged { ends_relations: false, plan: Ok(_), .. }) {
+        let may_wait = matches!(finding, Finding::Judged { ends_relations: false, plan: Ok(_), .. });
+        let Some(person) = person.filter(|_| may_wait) else { return Ok(finding) };
+        if formers.iter().any(|(former, _)| is_other_record(&person, *former)) {
             return Ok(Err(former::both_are_enrolled()).into());
+        }
+        // An export that has mistyped a former document has given this record to somebody else.
+        let may_be_mistyped = person.account.is_none() && self.update.agency.scope.insures(&person);
+        if may_be_mistyped && self.rows.iter().all(|row| row.is_replaced) {
+            return Ok(Err(former::has_come_back()).into());
         }
         Ok(finding)
     }
@@ -106,7 +113,10 @@ impl LookUp<'_> {
         };
         let (former, presence) = formers[0];
         let mut finding = self.judge(Some(&record), presence).await?;
-        if let Finding::Judged { plan: Ok(plan), .. } = &mut finding {
+        if let Finding::Judged { plan: Ok(plan), ends_relations, .. } = &mut finding {
+            if *ends_relations {
+                return Ok(Err(former::would_end_relations()).into());
+            }
             let replacement = Change::ReplaceId { former: former.id };
             match plan {
                 Plan::Changes { changes, .. } => changes.insert(0, replacement),

@@ -5,10 +5,12 @@ use super::plan::Plan;
 use super::row::Facts;
 use crate::book::Book;
 use client::{Insurance, InsuranceStatus as Status};
+use ledger::Stamp;
 use ledger::rules::insurer::Present;
+use ledger::stamp::DAY_MS;
 use runtime::CliError;
 use std::path::PathBuf;
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use uuid::Uuid;
 
 /// A row that a later export must bring again.
@@ -35,6 +37,12 @@ pub(super) fn is_between_jobs(present: Present, plan: &Plan) -> bool {
     present.bridges_gap && present.insurance == ledger::command::Insurance::Employee && in_gap == Some(true)
 }
 
+/// The first day on which a gap is over, in Beijing.
+fn day(end: SystemTime) -> String {
+    let since_epoch = (end + Duration::from_millis(DAY_MS)).duration_since(UNIX_EPOCH).unwrap_or_default();
+    wire::format_day(Stamp(since_epoch.as_millis() as u64).day())
+}
+
 /// Lists the rows beside the book, in place of the list of an earlier run. Returns the path, if there are any.
 pub(super) fn write(book: &Book, mut rows: Vec<Waiting>) -> Result<Option<PathBuf>, CliError> {
     let path = book.path.with_extension("waiting.csv");
@@ -43,7 +51,7 @@ pub(super) fn write(book: &Book, mut rows: Vec<Waiting>) -> Result<Option<PathBu
     }
     rows.sort();
     let line = |Waiting { line, person, until }: &Waiting| {
-        format!("{line},{person},{}\n", until.map(crate::book::exported::format).unwrap_or_default())
+        format!("{line},{person},{}\n", until.map(day).unwrap_or_default())
     };
     files::replace(&path, &format!("line,person,until\n{}", rows.iter().map(line).collect::<String>()))?;
     Ok((!rows.is_empty()).then_some(path))
