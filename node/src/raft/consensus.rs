@@ -24,6 +24,7 @@ mod peer_requests;
 mod read_index;
 mod scrub;
 mod step_down;
+mod successor;
 mod validation;
 mod vote_floor;
 

@@ -317,27 +317,16 @@ impl Consensus {
             }
             was_skewed = is_now_skewed;
 
-            if is_now_skewed && self.leads() {
-                self.step_down_for_skew(&comparison).await;
+            if is_now_skewed
+                && self.leads()
+                && let Err(why) = self.transfer_leadership(None, TRANSFER_TIMEOUT).await
+            {
+                tracing::debug!(why, "leadership was not handed over");
             }
 
             tokio::time::sleep(MIN_COMPARE_INTERVAL).await;
             // A leader that has failed to stamp an entry ends this wait.
             tokio::time::timeout(COMPARE_INTERVAL, self.clocks.skew_detected.notified()).await.ok();
-        }
-    }
-
-    /// Transfers leadership to the most up-to-date voter with a right clock, if one has caught up.
-    async fn step_down_for_skew(&self, comparison: &Comparison) {
-        let status = self.status();
-        let candidates = comparison
-            .voter_skews
-            .iter()
-            .filter(|(voter, skew_ms)| !is_skewed(**skew_ms) && status.is_caught_up(**voter))
-            .map(|(voter, _)| *voter);
-        let Some(next) = candidates.max_by_key(|voter| status.matched.get(voter).copied()) else { return };
-        if let Err(why) = self.transfer_leadership(Some(next), TRANSFER_TIMEOUT).await {
-            tracing::info!(why, "leadership was not handed over");
         }
     }
 }

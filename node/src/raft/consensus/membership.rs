@@ -3,7 +3,7 @@
 //! A node joins as a learner, is promoted to a voter, and is demoted again before it is removed. Each change takes
 //! the [`RaftStatus`] that its caller has checked, and fails if the membership has changed since.
 
-use super::{Consensus, RaftStatus, Role};
+use super::{Consensus, RaftStatus};
 use crate::raft::types::{InvalidData, Member, MembershipRecord, NodeId, TypeConfig, from_raft_log_id};
 use openraft::ChangeMembers;
 use openraft::async_runtime::WatchReceiver;
@@ -129,30 +129,6 @@ impl Consensus {
             Ok(Err(error)) => Err(error.to_string()),
             Err(error) => Err(error.to_string()),
         }
-    }
-
-    /// Transfers leadership to a voter, or to the most up-to-date one, which campaigns without waiting for
-    /// the lease. Returns the new leader.
-    ///
-    /// Fails if there is no new leader after `timeout`. Then an ordinary election follows.
-    pub async fn transfer_leadership(&self, to: Option<NodeId>, timeout: Duration) -> Result<NodeId, String> {
-        let status = self.status();
-        if status.role != Role::Leader {
-            return status.leader.ok_or_else(|| "nobody leads".into());
-        }
-
-        // A leader stops serving as soon as the transfer begins, so its successor must have caught up.
-        let others = status.voters.iter().copied().filter(|voter| *voter != self.node);
-        let mut candidates = others.filter(|voter| status.is_caught_up(*voter));
-        let next = match to {
-            None => candidates.max_by_key(|voter| status.matched.get(voter).copied()),
-            Some(to) => candidates.find(|voter| *voter == to),
-        };
-        let next = next.ok_or("the voter that should lead does not answer, or is far behind")?;
-
-        self.raft.trigger().transfer_leader(next).await.map_err(|fatal| fatal.to_string())?;
-        let elected = tokio::time::timeout(timeout, self.wait_for_other_leader(self.node)).await;
-        elected.map_err(|_| format!("node {next} has not taken over yet; an election follows"))
     }
 
     /// Waits until this node knows another leader than `leader`, and returns it.

@@ -12,7 +12,7 @@ use crate::raft::types::NodeId;
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::time::Duration;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep};
 
 /// The interval of the checks.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
@@ -92,26 +92,19 @@ impl Consensus {
         }
     }
 
-    /// Returns the voter that has applied most, if this leader is stalled and that voter is ahead of it.
+    /// Returns the best successor, if this leader is stalled and that voter is ahead of it.
     async fn successor_if_stalled(&self, status: &RaftStatus, progress: &LeaderProgress) -> Option<NodeId> {
         let syncs = self.usual_sync_time() * JOURNAL_SYNCS;
         if progress.last_progress.elapsed() < STALL_TIMEOUT.max(self.lease()) + syncs {
             return None;
         }
 
-        let applied_by = async |voter: &NodeId| {
-            let member = status.members.get(voter)?;
-            let response = timeout(self.election_timeout, self.peer_status(*voter, member)).await.ok()??;
-            Some((response.digest_index, *voter))
-        };
-        let candidates = progress.responsive_since.keys().filter(|voter| status.is_caught_up(**voter));
-        let responses = futures::future::join_all(candidates.map(applied_by)).await;
-        let (applied, voter) = responses.into_iter().flatten().max()?;
+        let next = self.choose_successor(status, None).await?;
 
         // The stall may have ended while the voters were asked.
         let now = self.status();
         let is_still_stalled = now.role == Role::Leader && now.applied == status.applied;
-        (is_still_stalled && applied > now.applied).then_some(voter)
+        (is_still_stalled && next.applied > now.applied).then_some(next.node)
     }
 
     /// True if a majority of the voters acknowledges this leader but has not called it for long. Those voters can
