@@ -108,12 +108,10 @@ pub async fn run(args: ReenterArgs) -> Result<Exit, CliError> {
 /// Tills may cancel lost bills until a restore, and between a province's report and its withdrawal. At other times, the
 /// gateways hold these cancellations.
 fn check_age(restore: &Restore, exported_at: Stamp) -> Result<(), CliError> {
-    let times = [restore.restored_at, restore.withdrawn_at].into_iter().flatten();
+    let [restored_at, withdrawn_at] = [restore.restored_at, restore.withdrawn_at]
+        .map(|time| time.map(|time| Stamp(time.seconds.unsigned_abs() * 1_000)));
     // The machine that has restored the ledger may have had a clock that was ahead.
-    let held_from = times
-        .map(|time| Stamp(time.seconds.unsigned_abs() * 1_000))
-        .filter(|time| *time <= node::host::clock::now())
-        .max();
+    let held_from = restored_at.filter(|time| *time <= node::host::clock::now()).max(withdrawn_at);
     let Some(held_from) = held_from.filter(|held_from| exported_at < *held_from) else { return Ok(()) };
     let message = tr!(
         "the file is older than the restore, or the withdrawn report, of {time}; nothing was entered",

@@ -236,7 +236,7 @@ fn write_rows(file: &Path, number: usize, rows: &[&str], today: &str) {
             format!("{number}{}", value("card=", ""))
         };
         let patient = format!("N{number}{},01,TEST-ID-{card}", value("psn=", ""));
-        let times = format!("{} 23:59:59,{} 08:00", value("day=", today), value("exported=", "2098-01-05"));
+        let times = format!("{} 23:59:59,{}", value("day=", today), value("exported=", "2098-01-05 08:00"));
         let rest = format!("390,11,{ZHENGZHOU},{times},{}", value("family=", "0"));
         lines.push(format!("{},{ids},{patient},{},{rest}", value("at=", HOSPITAL), words[1]));
     }
@@ -429,7 +429,7 @@ async fn a_file_from_before_the_restore_is_refused_and_an_early_report_is_withdr
     let (dir, old) = start_single_node().await;
     let (new, _, relation) = restored(dir.path(), old).await;
     let file = dir.path().join("tills.csv");
-    write_rows(&file, 0, &["B 50", "C 20 exported=2026-01-05"], &today(&new));
+    write_rows(&file, 0, &["B 50", "C 20 exported=2026-01-05T08:00"], &today(&new));
     reenter(&new, &file, &[]).await.failed(8, "older than the restore");
     assert_eq!(new.national().relation(&relation).await.expect("the relation").value.used, "200.00");
 
@@ -439,7 +439,12 @@ async fn a_file_from_before_the_restore_is_refused_and_an_early_report_is_withdr
     write_rows(&file, 0, &["B 50", "C 301"], &today(&new));
     reenter(&new, &file, &[]).await.failed(8, "report-caught-up --province 41 --withdrawn");
     assert_eq!(new.national().relation(&relation).await.expect("the relation").value.used, "200.00");
+    let in_beijing =
+        prost_types::Timestamp::from(SystemTime::now() + Duration::from_secs(8 * 3_600 + 1)).to_string();
+    new.later(Duration::from_secs(60));
     new.gongji([&report[..], &["--withdrawn"]].concat()).await.done("done at");
+    write_rows(&file, 0, &[&format!("B 50 exported={}", &in_beijing[..19])], &today(&new));
+    reenter(&new, &file, &[]).await.failed(8, "or the withdrawn report");
     write_rows(&file, 0, &["B 50", "C 301"], &today(&new));
     assert_eq!(reenter(&new, &file, &["-o", "json"]).await.json(8)["entered"], "1");
     write_rows(&file, 0, &["B 50 valid=0"], &today(&new));

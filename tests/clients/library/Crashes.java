@@ -57,8 +57,8 @@ public class Crashes implements Platform.Store {
         bill.number = number;
         bill.person = person;
         if (issuer.length() == 6) {
-            bill.premium = Premium.PREMIUM_CARE;
-            bill.year = 2030;
+            bill.premium = Premium.PREMIUM_RESIDENT;
+            bill.year = 2026;
         }
         return bill;
     }

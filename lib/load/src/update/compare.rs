@@ -140,13 +140,22 @@ fn sort_by_person(
         }
         match rows.person(PERSON) {
             Ok(person) => {
-                let (former, facts) = match Former::read(&rows, person) {
+                let former = Former::read(&rows, person);
+                let is_former_unread = former.is_err();
+                let (former, facts) = match former {
                     Ok(former) => (former, facts),
                     Err(reason) => (None, Err(reason)),
                 };
                 let person = person.into_bytes();
                 former.iter().for_each(|former| claims.add(*former, person));
-                lines.add(PersonLine { person, line, facts, former, is_replaced: false })?;
+                lines.add(PersonLine {
+                    person,
+                    line,
+                    facts,
+                    former,
+                    is_former_unread,
+                    is_replaced: false,
+                })?;
             }
             Err(reason) => plan.reject(line, reason)?,
         }

@@ -24,6 +24,8 @@ pub(super) struct PersonLine {
     /// The error is the reason why the other cells cannot be read.
     pub facts: Result<Facts, String>,
     pub former: Option<Former>,
+    /// True if the row has a former document that cannot be read. The ledger may know the person by that.
+    pub is_former_unread: bool,
     /// True if the ledger has replaced the row's document by another one.
     pub is_replaced: bool,
 }
@@ -78,7 +80,8 @@ impl LookUp<'_> {
             return Ok(Finding::PutOff { current_id });
         }
         let is_unknown = person.is_none() && matches!(presence, Presence::NotEnrolled | Presence::Untold);
-        if is_unknown && self.update.unknown == UnknownPersons::LeaveOut {
+        let may_be_known = self.rows.iter().any(|row| row.is_former_unread);
+        if is_unknown && !may_be_known && self.update.unknown == UnknownPersons::LeaveOut {
             return Ok(Ok(Plan::LeftOut).into());
         }
 
