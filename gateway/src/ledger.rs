@@ -75,6 +75,22 @@ pub fn is_outstanding(payment: &Payment) -> bool {
     fen(&payment.refunded) < fen(&payment.amount)
 }
 
+/// Refuses to undo a settlement whose aid was all recovered. The ledger would have no row on that day, so the hospital's sums
+/// and its claim would keep the aid.
+pub fn ensure_aid_is_left(payment: &Payment) -> Result<(), GatewayError> {
+    let is_cancelled = payment.cancellations.iter().any(|known| known.confirmed || known.unanswered > 0);
+    if is_recovered(payment) && !is_outstanding(payment) && !is_cancelled {
+        let text = "该结算的共济支付已被经办机构全部追回，不能撤销。请联系经办机构".to_owned();
+        return Err(GatewayError::Refused { reason: Reason::BillRecovered, text });
+    }
+    Ok(())
+}
+
+/// True if the agency has taken back any part of a payment.
+pub fn is_recovered(payment: &Payment) -> bool {
+    payment.refunds.iter().any(|refund| refund.file.is_some() && !refund.undone)
+}
+
 /// True if a platform has confirmed a cancellation of a payment, which is not reversed.
 pub fn has_confirmed_cancellation(payment: &Payment) -> bool {
     payment.cancellations.iter().any(|cancellation| cancellation.confirmed)
@@ -596,8 +612,9 @@ impl LedgerClient {
         }
     }
 
-    /// Fails if the agency has recovered a payment. Its settlement must then stand, even if nothing is left to refund.
+    /// Fails if a recovery makes a settlement stand: one of all its aid, or below rule level 9 any.
     async fn ensure_not_recovered(&self, payment: &Payment) -> Result<(), GatewayError> {
+        ensure_aid_is_left(payment)?;
         if fen(&payment.refunded) == 0 {
             return Ok(());
         }

@@ -153,6 +153,7 @@ impl Front {
             Err(refusal) => return Err(refusal),
         };
 
+        crate::ledger::ensure_aid_is_left(&payment)?;
         let tracked = TrackedCancellation::new(ledger, &payment, &request.msgid);
         let id = ledger.request(&request.infno, &request.msgid);
         if !tracked.send(id, &payment).await? {

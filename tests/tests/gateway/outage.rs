@@ -174,7 +174,7 @@ fn a_recovered_settlement_is_cancelled_or_reversed_without_cash() {
         for (amount, way) in
             [Some("1.00"), None].into_iter().flat_map(|amount| [0, 1, 2].map(|way| (amount, way)))
         {
-            let amount = amount.map(String::from);
+            let (is_whole, amount) = (amount.is_none(), amount.map(String::from));
             let original = hospital.msgid();
             let fee = json!({"psn_no": "PSNTEST-ID-1", "medfee_sumamt": 40});
             let settled = send(&hospital.gateway, &message("2207", &original, &fee)).await;
@@ -193,6 +193,14 @@ fn a_recovered_settlement_is_cancelled_or_reversed_without_cash() {
             let (infno, data) =
                 &[("2208", row.cancellation_data()), ("2601", reversal), ("2601", by_reference)][way];
             let answer = send(&hospital.gateway, &message(infno, &hospital.msgid(), data)).await;
+            if is_whole && way != 1 {
+                // The day of its cancellation would have no row, and the hospital's sums would keep the aid.
+                assert!(
+                    answer.contains(r#""infcode":-1"#) && answer.contains("全部追回"),
+                    "{infno}: {answer}"
+                );
+                continue;
+            }
             assert!(
                 answer.contains(r#""infcode":0"#) || way == 2 && !answer.contains("追回"),
                 "{infno}: {answer}"

@@ -77,9 +77,11 @@ impl Model {
     pub fn must_be_undoable(&self, id: PaymentId) -> bool {
         let payment = &self.payments[&id];
         let is_retained = |refund| {
-            self.receivers(refund).into_iter().all(|(person, relation, ..)| {
-                self.retained(person).any(|part| part.refund == refund && part.relation == relation)
-            })
+            // A refund of cash alone has no retention that would end.
+            self.now.0.saturating_sub(self.refunds[&refund].at.0) < 7 * DAY_MS
+                && self.receivers(refund).into_iter().all(|(person, relation, ..)| {
+                    self.retained(person).any(|part| part.refund == refund && part.relation == relation)
+                })
         };
         let is_first = matches!(payment.cancellations[..], [only] if only.number.is_none() && !only.reversed);
         is_first

@@ -250,9 +250,12 @@ async fn pay_premium_as(
 }
 
 /// The province that was paid takes back a payment of any kind, which it finds by the number of its bill.
+/// Of a till's bill, it may take only a part.
 async fn recover_any(country: &mut Country) -> Option<(Bill, Role, Done)> {
     let bill = country.pick_bill(|_, bill| bill.owed() > 0 && !bill.is_recovered)?;
-    let (role, done) = recover_bill(country, &bill, None).await?;
+    let is_of_till = bill.hospital.is_some_and(|hospital| country.hospitals[hospital].gateways.is_some());
+    let part = (is_of_till && bill.aid > 1 && country.chance(0.7)).then_some(bill.aid / 2);
+    let (role, done) = recover_bill(country, &bill, part).await?;
     Some((bill, role, done))
 }
 
