@@ -75,7 +75,7 @@ def run(*command: object, text: str | None = None, **env: str) -> str:
         timeout=3 * PATIENCE,
         check=False,
     )
-    assert ran.returncode == 0, f"{command}:\n{ran.stdout[-3000:]}\n{ran.stderr[-3000:]}"
+    assert ran.returncode == 0, f"{command}:\n{ran.stdout[-3000:]}\n{ran.stderr[-20000:]}"
     return ran.stdout
 
 

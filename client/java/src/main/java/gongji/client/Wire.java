@@ -57,6 +57,8 @@ final class Wire extends Socket {
         try {
             greeting.join();
         } catch (CompletionException refused) {
+            // Otherwise the pool may offer this connection again, although the certificate was renewed since.
+            close();
             throw notAccepted(refused.getCause());
         }
     }
