@@ -185,7 +185,8 @@ fn retained_money_is_there_for_its_undoing() {
 #[test]
 fn the_laws_of_money_hold_at_level_9() {
     let mut coverage = Coverage::new();
-    let (mut checked, mut deductions) = (0, 0);
+    let mut checked = 0;
+    let mut deductions = 0;
     for world in seed(SEED).. {
         coverage.begin_history();
         let replay = format!(

@@ -174,7 +174,8 @@ fn a_recovered_settlement_is_cancelled_or_reversed_without_cash() {
         for (amount, way) in
             [Some("1.00"), None].into_iter().flat_map(|amount| [0, 1, 2].map(|way| (amount, way)))
         {
-            let (is_whole, amount) = (amount.is_none(), amount.map(String::from));
+            let is_whole = amount.is_none();
+            let amount = amount.map(String::from);
             let original = hospital.msgid();
             let fee = json!({"psn_no": "PSNTEST-ID-1", "medfee_sumamt": 40});
             let settled = send(&hospital.gateway, &message("2207", &original, &fee)).await;
