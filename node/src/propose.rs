@@ -39,7 +39,6 @@ use screening::Screening;
 use state::State;
 use state::batch::{Answers, Batch, SealedTransactions};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tokio::time::Instant;
 use tonic::Status;
@@ -131,9 +130,8 @@ impl Proposer {
         fatal: &FatalSignal,
     ) -> Proposer {
         let commit_times = CommitTimes::default();
-        let logs_senders = AtomicBool::new(false);
         let screening = Screening::new(state.clone());
-        let forwarder = Arc::new(Forwarder { consensus, pool, commit_times, state, screening, logs_senders });
+        let forwarder = Arc::new(Forwarder { consensus, pool, commit_times, state, screening });
         let admission = AdmissionControl::new();
         let queues = Lane::ALL.map(|lane| {
             let (queue, batcher) = Queue::new(lane);
@@ -278,8 +276,6 @@ struct Forwarder {
     commit_times: CommitTimes,
     state: State,
     screening: Screening,
-    /// True once this node has applied the rule level that brings senders.
-    logs_senders: AtomicBool,
 }
 
 /// Transactions as they are sent to the leader.
@@ -293,12 +289,8 @@ impl Forwarder {
     /// Makes a log entry. It has no senders below their rule level, because an older member could not read it. Only the
     /// leader decides this: a follower may lag, and would let transactions through without their senders.
     fn batch(&self, stamp: Stamp, mut content: SealedTransactions) -> Batch {
-        if !self.logs_senders.load(Ordering::Relaxed) {
-            if self.state.reader().is_ok_and(|reader| reader.rule_level() >= level::SENDERS) {
-                self.logs_senders.store(true, Ordering::Relaxed);
-            } else {
-                content.senders = Senders::default();
-            }
+        if self.state.rule_level() < level::SENDERS {
+            content.senders = Senders::default();
         }
         Batch::new(stamp, content)
     }

@@ -20,6 +20,7 @@ pub mod bad_sector;
 pub mod chaos;
 pub mod cluster;
 pub mod corruption;
+pub mod failing_disk;
 pub mod harness;
 pub mod log_damage;
 pub mod power;

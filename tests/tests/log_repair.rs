@@ -162,7 +162,7 @@ impl BareQuorum {
 }
 
 /// The response of a node's port for monitoring.
-async fn monitor(cluster: &Cluster, node_index: usize, path: &str) -> String {
+pub async fn monitor(cluster: &Cluster, node_index: usize, path: &str) -> String {
     let mut stream =
         tokio::net::TcpStream::connect(&cluster.nodes[node_index].console).await.expect("it listens");
     let request = format!("GET {path} HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n");

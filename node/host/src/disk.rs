@@ -1,12 +1,11 @@
-//! The disk of a real or simulated machine: reads, syncs, the identity of files, and a key-value store.
+//! The disk of a real or simulated machine: syncs, the identity of files, and a key-value store.
 
 use crate::current;
 use crate::fault::Fault;
+use crate::read::{is_unreadable, read};
 use rustix::fs::{AtFlags, FallocateFlags, StatxFlags, fallocate, statx};
-use rustix::io::Errno;
 use std::fs::File;
 use std::io;
-use std::ops::Range;
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::Path;
 use std::time::Duration;
@@ -63,33 +62,13 @@ pub fn is_same_file(left: &str, right: &str) -> bool {
     left.split('-').zip(right.split('-')).all(|(left, right)| left == right)
 }
 
-/// True if the error of a read means that the stored bytes are lost. A disk reports a bad sector as `EIO`. File
-/// systems report a wrong checksum as that, or as `EBADMSG` or `EUCLEAN`.
-pub fn is_unreadable(error: &io::Error) -> bool {
-    matches!(Errno::from_io_error(error), Some(Errno::IO | Errno::BADMSG | Errno::UCLEAN))
-}
-
-/// Fails as a read does, if a simulated disk has a bad sector among these bytes of a file.
-pub fn check_readable(path: &Path, bytes: Range<u64>) -> io::Result<()> {
-    match current() {
-        Some(machine) if machine.has_bad_sector(path, bytes) => Err(Errno::IO.into()),
-        _ => Ok(()),
-    }
-}
-
-/// Fills a buffer from an offset of a file.
-pub fn read_exact_at(file: &File, path: &Path, buffer: &mut [u8], offset: u64) -> io::Result<()> {
-    check_readable(path, offset..offset + buffer.len() as u64)?;
-    file.read_exact_at(buffer, offset)
-}
-
 /// Frees the block of a file in which an offset lies, if that block is unreadable. It reads as zeros afterwards.
 ///
 /// The system reads a block before it changes a part of it. So a part of an unreadable block cannot be written.
 pub fn discard_if_unreadable(file: &File, path: &Path, offset: u64) -> io::Result<()> {
     let block_bytes = file.metadata()?.blksize().max(1);
     let start = offset - offset % block_bytes;
-    match file.read_at(&mut vec![0; block_bytes as usize], start) {
+    match read(path, start..start + block_bytes, || file.read_at(&mut vec![0; block_bytes as usize], start)) {
         Err(error) if is_unreadable(&error) => {
             tracing::warn!(target: LOG_TARGET, path = %path.display(), start, block_bytes, "an unreadable block is discarded");
             Ok(fallocate(file, FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE, start, block_bytes)?)

@@ -155,6 +155,25 @@ impl Fault {
         Fault::corrupt(place, error.to_string(), "start the binary that wrote it, or a newer one")
     }
 
+    /// True for an error that says nothing about the stored bytes, such as one of a disk that is away or full. No data may be
+    /// given up because of it.
+    pub fn is_passing(&self) -> bool {
+        use io::ErrorKind as Kind;
+        let Fault::Io { source, .. } = self else { return false };
+        let shows_damage = matches!(
+            source.kind(),
+            Kind::NotFound
+                | Kind::NotADirectory
+                | Kind::IsADirectory
+                | Kind::UnexpectedEof
+                | Kind::InvalidData
+                | Kind::InvalidInput
+                | Kind::FileTooLarge
+                | Kind::Other
+        );
+        !shows_damage && !crate::is_unreadable(source)
+    }
+
     /// True for damage that has been marked on disk, so that the next start repairs it.
     pub fn is_repaired_by_restart(&self) -> bool {
         matches!(self, Fault::Corrupt { hint, .. } if hint.starts_with("start the node again"))

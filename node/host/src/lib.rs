@@ -15,13 +15,20 @@ pub mod clock;
 mod disk;
 pub mod fatal;
 pub mod fault;
+mod read;
+mod stall;
 mod task;
 mod thread;
 
 pub use disk::{
-    KvChange, KvStore, KvVisitor, SyncCallback, check_readable, discard_if_unreadable, file_id, is_same_file,
-    is_unreadable, open_kv_store, read_exact_at, sync_all, sync_data, sync_log,
+    KvChange, KvStore, KvVisitor, SyncCallback, discard_if_unreadable, file_id, is_same_file, open_kv_store,
+    sync_all, sync_data, sync_log,
 };
+pub use read::{
+    FileReader, SECTOR_BYTES, has_unreadable_file, is_disk_error, is_unreadable, read, read_exact_at,
+    read_file,
+};
+pub use stall::{DiskLock, may_hang, wait_for_free_threads};
 pub use task::{Task, TaskError, blocking, spawn};
 pub use thread::{Worker, lower_priority, start_thread};
 
@@ -47,9 +54,9 @@ pub trait SimulatedMachine: Send + Sync {
     fn random(&self) -> u64;
     /// Identifies the disk. A copy of it has another id.
     fn disk_id(&self) -> u64;
-    /// True if some of these bytes of a file cannot be read.
-    fn has_bad_sector(&self, _path: &Path, _bytes: Range<u64>) -> bool {
-        false
+    /// Fails if some of these bytes of a file cannot be read.
+    fn read(&self, _path: &Path, _bytes: Range<u64>) -> io::Result<()> {
+        Ok(())
     }
     /// Makes a file or the entries of a folder durable.
     fn sync(&self, path: &Path) -> io::Result<()>;

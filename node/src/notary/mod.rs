@@ -279,6 +279,8 @@ impl Notary {
         let mut files = TreeFiles::open(&self.dir).map_err(io_fault)?;
         if let Some(SignedHead { head, .. }) = &signed {
             let truncated = files.truncate(head.size).and_then(|()| tree::root(&files, head.size));
+            let truncated = truncated.map_err(io_fault);
+            files::damage_of(truncated.clone())?;
             if !truncated.as_ref().is_ok_and(|root| *root == head.root) {
                 tracing::warn!(dir = %self.dir.display(), kept = ?truncated, "the tree is damaged, and built again");
                 files.clear().map_err(io_fault)?;

@@ -58,6 +58,7 @@ use bytes::Bytes;
 use host::clock;
 use host::fault::Fault;
 use ledger::Stamp;
+use ledger::query::catch_up::MAX_ENTRIES_PER_MS;
 use state::backup::{
     ArchiveHead, BackupHead, archive_head, backup_head, missing_base_fault, read_archive, restore_backup,
 };
@@ -72,9 +73,6 @@ pub const BACKUP_EXTENSION: &str = ".backup";
 pub const CHANGES_EXTENSION: &str = ".changes";
 /// The file extension of log archives.
 pub const ARCHIVE_EXTENSION: &str = ".log";
-/// An upper bound for the log entries that a cluster writes per millisecond. Each entry takes a sync, so no
-/// cluster writes more.
-const MAX_ENTRIES_PER_MS: u64 = 10;
 const DAY_MS: u64 = 86_400_000;
 const PROGRAM_VERSION: &str = env!("CARGO_PKG_VERSION");
 

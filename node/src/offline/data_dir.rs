@@ -288,10 +288,12 @@ fn lock(path: &Path) -> Result<DirLock, Fault> {
 
 /// Reads the bytes and the id of a file, both from one handle.
 fn read_with_file_id(path: &Path) -> io::Result<(Vec<u8>, String)> {
-    let mut file = File::open(path)?;
-    let mut bytes = Vec::new();
-    file.read_to_end(&mut bytes)?;
-    Ok((bytes, host::file_id(&file)?))
+    host::read(path, 0..u64::MAX, || {
+        let mut file = File::open(path)?;
+        let mut bytes = Vec::new();
+        file.read_to_end(&mut bytes)?;
+        Ok((bytes, host::file_id(&file)?))
+    })
 }
 
 fn read_version(path: &Path) -> Result<Option<Version>, Fault> {

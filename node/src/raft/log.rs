@@ -32,6 +32,7 @@ use super::prefetch::Prefetcher;
 use super::promises::Promise;
 use super::types::{self, Entry, NodeId, RaftLogId, TypeConfig, Vote, VoteBytes};
 use group_commit::GroupCommit;
+use host::DiskLock;
 use host::SyncCallback;
 use host::clock::duration_histogram;
 use host::fault::Fault;
@@ -40,7 +41,7 @@ use openraft::entry::RaftEntry;
 use openraft::storage::{IOFlushed, RaftLogStorage};
 use openraft::{EntryPayload, LogIdOptionExt, LogState, OptionalSend, RaftLogReader};
 use page_cache::PageCacheAdvisor;
-use parking_lot::{Mutex, RwLock};
+use parking_lot::Mutex;
 use progress::LogProgress;
 use prometheus_client::metrics::histogram::Histogram;
 use raft_log::api::raft_log_writer::RaftLogWriter;
@@ -114,7 +115,7 @@ const MAX_RECORDS: usize = 50_000;
 /// The node's Raft log.
 #[derive(Clone, Debug)]
 pub struct LogStore {
-    pub(super) log: Arc<RwLock<raft_log::RaftLog<StoredTypes>>>,
+    pub(super) log: Arc<DiskLock<raft_log::RaftLog<StoredTypes>>>,
     pub(super) folder: Arc<Path>,
     pub(super) vote_copy: VoteCopy,
     synced_mark: Arc<SyncedMark>,
@@ -161,7 +162,7 @@ impl LogStore {
         vote_copy.reconcile(dir, log.log_state().vote().map(|vote| vote.0))?;
         let synced_mark = SyncedMark::next_to(dir);
         if let Some(synced) =
-            synced_mark.read().filter(|synced| synced_mark::has_lost(promise_of(&log), *synced))
+            synced_mark.read()?.filter(|synced| synced_mark::has_lost(promise_of(&log), *synced))
         {
             let what = format!("entry {} was synced, but the end of the log is lost", synced.index);
             return Err(Fault::corrupt(dir.display(), what, state::salvage::DAMAGED_SNAPSHOT_HINT));
@@ -170,7 +171,7 @@ impl LogStore {
         let progress = Arc::new(LogProgress::default());
         *progress.promise.lock() = promise_of(&log);
         Ok(LogStore {
-            log: Arc::new(RwLock::new(log)),
+            log: Arc::new(DiskLock::new(log)),
             folder: Arc::from(dir),
             vote_copy,
             synced_mark: Arc::new(synced_mark),
@@ -216,6 +217,14 @@ impl LogStore {
         self.fault.lock().clone()
     }
 
+    /// Reads entries from an index on. All but the newest may need the disk.
+    fn read_from<T>(&self, from: u64, read: impl FnOnce(&raft_log::RaftLog<StoredTypes>) -> T) -> T {
+        const NEWEST_ENTRIES: u64 = 16;
+        let log = self.log.read();
+        let last = log.log_state().last().map_or(0, |id| id.0.index);
+        if last.saturating_sub(from) < NEWEST_ENTRIES { read(&log) } else { host::may_hang(|| read(&log)) }
+    }
+
     /// Passes on the result of a read, and records an error as this log's fault. An error stops consensus, and
     /// damage is repaired at the next start.
     fn record_read_error<T>(&self, read: io::Result<T>) -> io::Result<T> {
@@ -224,7 +233,7 @@ impl LogStore {
                 Some(number) => io::Error::from_raw_os_error(number),
                 None => io::Error::new(e.kind(), e.to_string()),
             };
-            let is_unreadable = host::is_unreadable(&copy);
+            let is_unreadable = host::has_unreadable_file(&self.folder);
             let source = if is_unreadable { io::Error::new(io::ErrorKind::InvalidData, copy) } else { copy };
             *self.fault.lock() = Some(fault_of(&self.folder, source));
         })
@@ -370,13 +379,14 @@ impl RaftLogReader<TypeConfig> for LogStore {
         range: RB,
     ) -> Result<Vec<Entry>, io::Error> {
         let range = half_open(&range);
-        let log = self.log.read();
-        let mut entries = Vec::new();
-        for read in log.read(range.start, range.end) {
-            let (_, StoredEntry(entry)) = self.record_read_error(read)?;
-            entries.push(with_batch(entry, Batch::upgrade));
-        }
-        Ok(entries)
+        self.read_from(range.start, |log| {
+            let mut entries = Vec::new();
+            for read in log.read(range.start, range.end) {
+                let (_, StoredEntry(entry)) = self.record_read_error(read)?;
+                entries.push(with_batch(entry, Batch::upgrade));
+            }
+            Ok(entries)
+        })
     }
 
     async fn read_vote(&mut self) -> Result<Option<Vote>, io::Error> {
@@ -386,21 +396,22 @@ impl RaftLogReader<TypeConfig> for LogStore {
     /// Returns no entries if the first one has been purged. An abandoned replication stream may
     /// still ask for it. Entries after a gap would stop the followers.
     async fn limited_get_log_entries(&mut self, from: u64, until: u64) -> Result<Vec<Entry>, io::Error> {
-        let log = self.log.read();
-        let mut entries = Vec::new();
-        let mut bytes = 0;
-        for read in log.read(from, until) {
-            let (StoredLogId(id), StoredEntry(entry)) = self.record_read_error(read)?;
-            if id.index != from + entries.len() as u64 {
-                break;
+        self.read_from(from, |log| {
+            let mut entries = Vec::new();
+            let mut bytes = 0;
+            for read in log.read(from, until) {
+                let (StoredLogId(id), StoredEntry(entry)) = self.record_read_error(read)?;
+                if id.index != from + entries.len() as u64 {
+                    break;
+                }
+                bytes += entry_size(&entry);
+                entries.push(with_batch(entry, Batch::upgrade));
+                if bytes >= MAX_READ_BYTES {
+                    break;
+                }
             }
-            bytes += entry_size(&entry);
-            entries.push(with_batch(entry, Batch::upgrade));
-            if bytes >= MAX_READ_BYTES {
-                break;
-            }
-        }
-        Ok(entries)
+            Ok(entries)
+        })
     }
 }
 

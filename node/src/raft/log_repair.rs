@@ -119,7 +119,6 @@ impl<'a> LogRepair<'a> {
     /// Asks the peers once. Fails if the leader's log lacks an entry that this node knows to be committed.
     pub async fn round(&mut self) -> Result<Round, Fault> {
         let mut answers = BTreeMap::new();
-        let mut has_old_peer = false;
         for (node, answer) in peers::describe_logs(self.pool, &self.peers).await {
             match answer {
                 Ok(log) => {
@@ -127,16 +126,13 @@ impl<'a> LogRepair<'a> {
                     answers.insert(node, log);
                 }
                 Err(Refusal::Removed) => return Ok(Round::Alone),
-                Err(Refusal::OldProgram) => has_old_peer = true,
                 Err(Refusal::Silent) => {}
             }
         }
 
-        let is_patient = self.is_patient();
         let has_leader = answers.values().any(|log| log.leads);
         Ok(match self.choose_log(answers).await? {
             Round::Waiting if self.peers.is_empty() => Round::Alone,
-            Round::Waiting if has_old_peer && !is_patient => Round::NeedsSnapshot,
             // A leader goes on purging, so the entries after an older snapshot may be gone when it has arrived.
             Round::NeedsState { .. } if has_leader => Round::NeedsSnapshot,
             round => round,

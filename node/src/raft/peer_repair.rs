@@ -15,7 +15,7 @@ use state::{PartId, files, verify_part};
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
-use tokio::runtime::{Builder, Handle, RuntimeFlavor};
+use tokio::runtime::Builder;
 use tokio::time::timeout;
 
 /// The timeout for fetching a part. Payments may be waiting for it.
@@ -85,11 +85,7 @@ impl ConnectionPool {
     /// other threads may come to wait. So the request has a thread and connections of its own.
     pub(crate) fn fetch_part_blocking(&self, membership: &[u8], part: &PartId) -> Option<Vec<u8>> {
         let fetch = || self.fetch_part_in_own_runtime(membership, part);
-        let wait = || std::thread::scope(|scope| scope.spawn(fetch).join().ok()?);
-        match Handle::try_current().map(|runtime| runtime.runtime_flavor()) {
-            Ok(RuntimeFlavor::MultiThread) => tokio::task::block_in_place(wait),
-            _ => wait(),
-        }
+        host::may_hang(|| std::thread::scope(|scope| scope.spawn(fetch).join().ok()?))
     }
 
     fn fetch_part_in_own_runtime(&self, membership: &[u8], part: &PartId) -> Option<Vec<u8>> {

@@ -28,6 +28,10 @@ use tokio::time::sleep;
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 /// The number of such rounds between two warnings.
 const ROUNDS_PER_WARNING: usize = 120;
+/// The rounds after which a node that gets no snapshot looks at its own files again, because its disk may have recovered. They
+/// double each time, because that look may read the whole state.
+const FIRST_PATIENCE_ROUNDS: usize = 10;
+const MAX_PATIENCE_ROUNDS: usize = 600;
 /// The maximum number of repairs in one start. A disk that needs more is corrupting what is written to it.
 const MAX_REPAIRS: usize = 6;
 /// The words for the node's status after the last resort.
@@ -93,6 +97,7 @@ impl Storage {
             starting: starting.clone(),
         };
         let mut repairs = Vec::<Repair>::new();
+        let mut patience = FIRST_PATIENCE_ROUNDS;
         loop {
             let is_exhausted = repairs.len() == MAX_REPAIRS;
             match opener.on_disk(Opener::open).await? {
@@ -107,10 +112,10 @@ impl Storage {
                 OpenOutcome::Damaged(damage) if is_exhausted || data_dir.is_removed() => {
                     return Err(unrepairable(damage.fault));
                 }
-                OpenOutcome::Damaged(damage) => {
-                    let method = opener.repair(&damage).await?;
-                    repairs.push(Repair { damage: damage.fault, method });
-                }
+                OpenOutcome::Damaged(damage) => match opener.repair(&damage, patience).await? {
+                    Some(method) => repairs.push(Repair { damage: damage.fault, method }),
+                    None => patience = MAX_PATIENCE_ROUNDS.min(patience * 2),
+                },
             }
         }
     }
@@ -159,7 +164,15 @@ impl Opener {
         let opened = files.change_log(|| Ok(LogStore::open(&folder, self.node, self.log)))?;
         let (fault, state) = match (state, opened) {
             (state, Err(fault)) => (self.damage_of_log(fault)?, state.ok()),
-            (Err(damage), Ok(_)) => (damage, None),
+            (Err(damage), Ok(log)) => {
+                if state::salvage::replace_snapshots_by_log(&self.dir, log.purged_index())? {
+                    return Ok(OpenOutcome::Repaired(Repair {
+                        damage,
+                        method: "the snapshot was set aside",
+                    }));
+                }
+                (damage, None)
+            }
             (Ok(state), Ok(log)) => match self.check_consistency(&state, &log)? {
                 Some(damage) => (damage, Some(state)),
                 None => return Ok(OpenOutcome::Intact { state, log }),
@@ -177,7 +190,9 @@ impl Opener {
 
     /// The damage because of which the log does not open. Fails if it is refused for another reason.
     fn damage_of_log(&self, refusal: Fault) -> Result<Fault, Fault> {
-        if !self.starting.files.log().is_ok_and(|log| log.is_damaged() && !log.is_foreign_to(self.node)) {
+        let log = self.starting.files.log();
+        state::files::damage_of(log.clone())?;
+        if !log.is_ok_and(|log| log.is_damaged() && !log.is_foreign_to(self.node)) {
             return Err(refusal);
         }
         // raft-log does not pass on the number of an error, so a bad sector is known only now.
@@ -189,8 +204,9 @@ impl Opener {
         ))
     }
 
-    /// Asks the peers until they have repaired the damage. Returns the words that say how.
-    async fn repair(&self, damage: &Damage) -> Result<&'static str, Fault> {
+    /// Asks the peers until they have repaired the damage. Returns the words that say how, or none if the node should
+    /// open its own files again, which it considers after each `patience` rounds.
+    async fn repair(&self, damage: &Damage, patience: usize) -> Result<Option<&'static str>, Fault> {
         let Damage { fault, log, applied, peers } = damage;
         let StartingNode { pool, progress, .. } = &*self.starting;
         let mut repair = LogRepair::new(log.clone(), applied.as_ref(), peers.clone(), pool, progress);
@@ -202,7 +218,7 @@ impl Opener {
                 Round::Complete(new) => {
                     let log = log.clone();
                     self.on_disk(move |opener| opener.rewrite(&log, &new)).await?;
-                    return Ok("written again entry by entry");
+                    return Ok(Some("written again entry by entry"));
                 }
                 Round::Alone => return Err(unrepairable(fault.clone())),
                 Round::NeedsSnapshot => {
@@ -211,23 +227,31 @@ impl Opener {
                     {
                         let log = log.clone();
                         self.on_disk(move |opener| opener.install(&snapshot, &log)).await?;
-                        return Ok(WITH_SNAPSHOT);
+                        return Ok(Some(WITH_SNAPSHOT));
                     }
                 }
                 Round::NeedsState { index } => {
                     if let Some(snapshot) = self.fetch_snapshot(fault, Some(index), repair.peers()).await? {
                         self.on_disk(move |_| state::salvage::replace_snapshots_with(&snapshot)).await?;
-                        return Ok(WITH_SNAPSHOT);
+                        return Ok(Some(WITH_SNAPSHOT));
                     }
                 }
                 Round::Waiting => {}
             }
             rounds += 1;
+            // The entries that were collected for a damaged log must not be dropped in vain.
+            if rounds % patience == 0 && (!log.is_damaged() || self.on_disk(Opener::is_log_intact).await?) {
+                return Ok(None);
+            }
             if rounds % ROUNDS_PER_WARNING == 4 {
                 tracing::error!("this node waits for the others: {}", progress.describe());
             }
             sleep(RETRY_INTERVAL).await;
         }
+    }
+
+    fn is_log_intact(&self) -> Result<bool, Fault> {
+        Salvage::read(&self.dir.join("log")).map(|log| !log.is_damaged())
     }
 
     fn rewrite(&self, log: &Salvage, new: &NewLog) -> Result<(), Fault> {

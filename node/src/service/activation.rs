@@ -44,7 +44,7 @@ impl Shared {
         }
 
         self.wait_until_fresh(None).await.map_err(|_| Reason::NoLeader)?;
-        let active_level = self.state.reader().map_err(|_| Reason::NodeUnwell)?.rule_level();
+        let active_level = self.state.rule_level();
         let now = self.consensus.now().await;
         let mut lowest = None;
         let mut refusals = Vec::with_capacity(transactions.len());

@@ -290,7 +290,7 @@ impl pb::cluster_server::Cluster for ClusterService {
         let node = self.shared.pool.node();
         let key = self.shared.notary.key().await.map_err(fault_status)?;
         Ok(Response::new(pb::ServerInfoResponse {
-            rule_level: self.shared.state.reader().map_or(0, |state| state.rule_level().into()),
+            rule_level: self.shared.state.rule_level().into(),
             version: env!("CARGO_PKG_VERSION").into(),
             node,
             province: province_code(node).to_string(),

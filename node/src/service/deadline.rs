@@ -61,7 +61,15 @@ where
         });
         let is_read_only = READ_ONLY_METHODS.iter().any(|path| request.uri().path().starts_with(path));
         let reason = if is_read_only { Reason::AnswerLate } else { Reason::OutcomeUnknown };
+        // Operators must get an answer while the ledger's lock is stuck.
+        let needs_ledger = !request.uri().path().starts_with("/gongji.v1.Cluster/");
         let call = self.0.call(request);
+        let call = async move {
+            if needs_ledger {
+                host::wait_for_free_threads().await;
+            }
+            call.await
+        };
         let Some(deadline) = deadline else { return Box::pin(call) };
         Box::pin(async move {
             match timeout_at(deadline, call).await {

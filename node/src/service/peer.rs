@@ -435,7 +435,7 @@ impl pb::peer_server::Peer for PeerService {
         };
 
         let led_ago = status.as_ref().and_then(|_| self.shared.led_ago());
-        let unreachable = status.as_ref().map(|_| self.shared.progress.peer_verdicts.unreachable());
+        let unreachable = self.shared.progress.peer_verdicts.unreachable();
 
         let wants_newest = request.digest_index == NEWEST_DIGEST;
         let digest_index =
@@ -460,7 +460,7 @@ impl pb::peer_server::Peer for PeerService {
             term: self.shared.consensus.term(),
             promise: self.shared.consensus.durable_promise(),
             revocations: certificate.map_or_else(Bytes::new, |certificate| certificate.revocations.hash()),
-            unreachable: unreachable.unwrap_or_default(),
+            unreachable,
             led_ago_ms: led_ago.map(|ago| ago.as_millis() as u64),
             last_backup_ms: self.shared.confirmed.backup.at_ms(),
             last_archive_ms: self.shared.confirmed.archive.at_ms(),

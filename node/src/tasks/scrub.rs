@@ -17,6 +17,8 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
+/// The time that a disk gets to recover, before its error is reported.
+const DISK_RETRY_INTERVAL: Duration = Duration::from_secs(10);
 /// The delay before the first round, in which the node catches up.
 const STARTUP_DELAY: Duration = Duration::from_secs(60);
 /// The lowest rate of a round, in bytes a second.
@@ -144,12 +146,11 @@ impl<'a> Scrubber<'a> {
 
     /// Scrubs the target, and records in the status whether damage remains.
     async fn scrub(mut self, target: ScrubTarget) {
-        let result = match &target {
-            ScrubTarget::State(target) => self.scrub_state(target).await,
-            ScrubTarget::Log(path) => self.scrub_log(path).await,
-            ScrubTarget::Tree => self.scrub_tree().await,
-            ScrubTarget::Identity => self.scrub_identity().await,
-        };
+        let mut result = self.scrub_once(&target).await;
+        if result.as_ref().is_err_and(Fault::is_passing) {
+            sleep(DISK_RETRY_INTERVAL).await;
+            result = self.scrub_once(&target).await;
+        }
 
         let damage = &mut self.shared.scrub_status.lock().damage;
         match result {
@@ -163,6 +164,15 @@ impl<'a> Scrubber<'a> {
                     tracing::error!("{text}: not mended yet");
                 }
             }
+        }
+    }
+
+    async fn scrub_once(&mut self, target: &ScrubTarget) -> Result<(), Fault> {
+        match target {
+            ScrubTarget::State(target) => self.scrub_state(target).await,
+            ScrubTarget::Log(path) => self.scrub_log(path).await,
+            ScrubTarget::Tree => self.scrub_tree().await,
+            ScrubTarget::Identity => self.scrub_identity().await,
         }
     }
 
@@ -272,6 +282,7 @@ impl<'a> Scrubber<'a> {
                     offset = next;
                 }
                 Ok(None) => return Ok(()),
+                Err(fault) if fault.is_passing() => return Err(fault),
                 Err(damage) => break damage,
             }
         };

@@ -94,6 +94,7 @@ impl Inner {
         if let Some(membership) = entry.membership {
             memory.applied.membership = membership;
         }
+        self.rule_level.store(memory.ledger.rule_level(), Ordering::Release);
         self.applied.lock().clone_from(&memory.applied);
         let digest = memory.applied.digest;
         let time = memory.ledger.now;

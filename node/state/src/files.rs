@@ -2,6 +2,7 @@
 
 pub(crate) mod container;
 
+use host::SECTOR_BYTES;
 use host::fault::Fault;
 use std::fs::{self, File};
 use std::io::{self, Write};
@@ -10,8 +11,6 @@ use std::path::{Path, PathBuf};
 
 /// The description of damage that the disk reports itself.
 pub const UNREADABLE: &str = "the disk cannot read it";
-/// The unit in which disks and the page cache lose bytes.
-pub(crate) const SECTOR_BYTES: usize = 4 << 10;
 
 /// Syncs a folder. Without this, new and renamed files may be lost in a power failure.
 pub fn sync_dir(dir: &Path) -> Result<(), Fault> {
@@ -75,7 +74,7 @@ pub(crate) fn change_in_place(
 ) -> io::Result<File> {
     let file = File::options().read(true).write(true).open(path)?;
     match change(&file) {
-        Err(error) if host::is_unreadable(&error) => {
+        Err(error) if host::is_disk_error(&error) => {
             for edge in edges {
                 host::discard_if_unreadable(&file, path, *edge)?;
             }
@@ -114,7 +113,7 @@ pub fn hard_link(file: &Path, link: &Path) -> Result<(), Fault> {
 /// A file with an unreadable sector has lost its content, and reads as empty. No reader accepts that, so each deals
 /// with it as with any other damage.
 pub fn read(path: &Path) -> Result<Option<Vec<u8>>, Fault> {
-    match host::check_readable(path, 0..u64::MAX).and_then(|()| fs::read(path)) {
+    match host::read_file(path) {
         Ok(bytes) => Ok(Some(bytes)),
         Err(e) if e.kind() == io::ErrorKind::NotFound => Ok(None),
         Err(error) if host::is_unreadable(&error) => {
@@ -136,7 +135,7 @@ pub struct SalvagedFile {
 /// Reads a file of records, of which the readable ones are still of use. Each unreadable sector is replaced by a line of
 /// question marks.
 pub fn salvage(path: &Path) -> io::Result<SalvagedFile> {
-    match fs::read(path) {
+    match host::read_file(path) {
         Err(error) if host::is_unreadable(&error) => {}
         read => return read.map(|bytes| SalvagedFile { bytes, has_lost_bytes: false }),
     }
@@ -144,7 +143,7 @@ pub fn salvage(path: &Path) -> io::Result<SalvagedFile> {
     let mut bytes = vec![0; file.metadata()?.len() as usize];
     let mut has_lost_bytes = false;
     for (number, sector) in bytes.chunks_mut(SECTOR_BYTES).enumerate() {
-        match file.read_exact_at(sector, (number * SECTOR_BYTES) as u64) {
+        match host::read_exact_at(&file, path, sector, (number * SECTOR_BYTES) as u64) {
             Err(error) if host::is_unreadable(&error) => {
                 sector.fill(b'?');
                 sector[sector.len() - 1] = b'\n';
@@ -159,6 +158,14 @@ pub fn salvage(path: &Path) -> io::Result<SalvagedFile> {
 /// The fault for a read that has failed. An unreadable sector is damage, for which `damaged` makes the fault.
 pub fn read_fault(path: &Path, error: io::Error, damaged: impl FnOnce(&str) -> Fault) -> Fault {
     if host::is_unreadable(&error) { damaged(UNREADABLE) } else { Fault::io("read file", path, error) }
+}
+
+/// The damage that a read has found. Fails if its error [says nothing](Fault::is_passing) about the file.
+pub fn damage_of<T>(read: Result<T, Fault>) -> Result<Option<Fault>, Fault> {
+    match read {
+        Err(fault) if fault.is_passing() => Err(fault),
+        read => Ok(read.err()),
+    }
 }
 
 /// Removes a file, if it exists.

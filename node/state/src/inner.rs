@@ -10,12 +10,12 @@ use crate::settings::{MemoryPressure, StateSettings};
 use crate::snapshot::Snapshot;
 use crate::store::Store;
 use crate::store::manifest::Manifest;
-use host::Worker;
+use host::{DiskLock, Worker};
 use parking_lot::{Mutex, RwLock};
 use prometheus_client::metrics::histogram::Histogram;
 use std::collections::VecDeque;
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicBool, AtomicU64};
+use std::sync::atomic::{AtomicBool, AtomicU16, AtomicU64};
 use std::sync::{Arc, OnceLock, Weak};
 
 /// The number of recent entries whose digests are kept.
@@ -58,9 +58,11 @@ pub(crate) struct Inner {
     /// Locked while an entry is applied and handed to the journal.
     pub(crate) applying: Mutex<()>,
     /// The ledger.
-    pub(crate) memory: RwLock<Memory>,
+    pub(crate) memory: DiskLock<Memory>,
     /// A copy of the position in `memory`, for callers that must not wait for that lock. It is only set under that lock.
     pub(crate) applied: Mutex<Applied>,
+    /// A copy of the ledger's rule level, for the same callers.
+    pub(crate) rule_level: AtomicU16,
     /// The memory pressure after the last entry.
     pub(crate) memory_pressure: Mutex<MemoryPressure>,
     /// True if the ledger was not all in memory after the last entry.

@@ -78,9 +78,9 @@ pub use store::parts::{Parts, verify_part};
 
 use batch::Batch;
 use checkpoint::checkpoint_on_request;
-use host::Worker;
 use host::clock::duration_histogram;
 use host::fault::Fault;
+use host::{DiskLock, Worker};
 use inner::{CheckpointState, EntryDigest, Inner, Memory};
 use journal::Journal;
 use ledger::Stamp;
@@ -201,7 +201,8 @@ impl State {
 
             applying: Mutex::default(),
             is_on_disk: AtomicBool::new(ledger::is_on_disk(&ledger)),
-            memory: RwLock::new(Memory { ledger, applied: applied.clone() }),
+            rule_level: ledger.rule_level().into(),
+            memory: DiskLock::new(Memory { ledger, applied: applied.clone() }),
             applied: Mutex::new(applied),
             memory_pressure: Mutex::new(MemoryPressure::Low),
             journal,
@@ -243,6 +244,11 @@ impl State {
     /// The present position and digest. This never waits for an entry that is being applied.
     pub fn applied(&self) -> Applied {
         self.inner.applied.lock().clone()
+    }
+
+    /// The rule level in force. This never waits either.
+    pub fn rule_level(&self) -> u16 {
+        self.inner.rule_level.load(Ordering::Acquire)
     }
 
     /// The digest at an index, if it is one of the last [`DIGEST_HISTORY_LEN`].

@@ -89,7 +89,7 @@ pub(crate) fn open(
     notes: &mut Vec<String>,
 ) -> Result<(Generation, Vec<Snapshot>), Fault> {
     create_folders(dir)?;
-    let snapshots = snapshot::list(&dir.join("snap"), settings.cluster, notes)?;
+    let (snapshots, damaged) = snapshot::list(&dir.join("snap"), settings.cluster)?;
     let current = read_current(dir)?;
     // Without CURRENT, a generation may be unfinished. But the file may also be lost, so the generation is quarantined.
     let is_suspect = matches!(current, Current::None);
@@ -109,6 +109,10 @@ pub(crate) fn open(
             Ok(verified) => Some(verified),
             Err(RecoveryError::Fault(fault)) => return Err(fault),
             Err(RecoveryError::Rebuild(reason)) => {
+                // A record that is read on demand reports its fault only there.
+                if let Some(fault) = poison.check().err().filter(Fault::is_passing) {
+                    return Err(fault);
+                }
                 let folder = generation_dir(dir, number);
                 notes.push(format!("{} is damaged ({reason}): {REBUILT}", folder.display()));
                 None
@@ -117,6 +121,13 @@ pub(crate) fn open(
     };
 
     let newest = snapshots.first();
+    // The log may begin behind a damaged snapshot. An older state would then be no replacement for it, nor for the generation.
+    let indexes =
+        [verified.as_ref().map(|found| &found.manifest.applied), newest.map(|found| &found.applied)];
+    let intact_index = indexes.into_iter().flatten().map(Applied::index).max().unwrap_or(0);
+    if let Some(needed) = damaged.iter().find(|snapshot| snapshot.index() > intact_index) {
+        return Err(needed.fault.clone());
+    }
     let generation = match (verified, newest) {
         (Some(older), Some(newest)) if older.manifest.applied.index() < newest.applied.index() => {
             // Either an install was interrupted, or sled returned old data. The log may
@@ -135,6 +146,12 @@ pub(crate) fn open(
         (None, newest) => rebuild(dir, newest, settings, poison)?,
     };
 
+    snapshot::set_aside(dir, &damaged)?;
+    notes.extend(
+        damaged
+            .iter()
+            .map(|snapshot| format!("{}: the snapshot was set aside", snapshot.fault.without_hint())),
+    );
     for note in notes.iter() {
         tracing::error!(dir = %dir.display(), "{note}");
     }
@@ -321,6 +338,7 @@ fn open_generation(
 ) -> Result<Generation, RecoveryError> {
     let classify = |fault: Fault| match fault {
         Fault::Outdated { .. } => RecoveryError::Fault(fault),
+        _ if fault.is_passing() => RecoveryError::Fault(fault),
         damage => RecoveryError::Rebuild(damage.to_string()),
     };
     let mut on_progress = || {

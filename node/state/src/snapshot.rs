@@ -224,25 +224,47 @@ pub(crate) fn is_snapshot_name(name: &str) -> bool {
     name.ends_with(".snap") || name.ends_with(".pages")
 }
 
-/// Returns all snapshots, the newest first. Reads only their heads. Removes unfinished ones, because after a power
-/// failure they may have the right length and wrong content. Quarantines those with a damaged head.
+/// A snapshot that cannot be used.
+pub(crate) struct DamagedSnapshot {
+    pub(crate) path: PathBuf,
+    pub(crate) fault: Fault,
+}
+
+impl DamagedSnapshot {
+    /// Its log index, by its name.
+    pub(crate) fn index(&self) -> u64 {
+        let name = self.path.file_name().unwrap_or_default().to_string_lossy();
+        name.split('-').next().and_then(|index| index.parse().ok()).unwrap_or(0)
+    }
+}
+
+/// Moves snapshots into the quarantine of a data directory, in place of those that were there.
+pub(crate) fn set_aside(dir: &Path, damaged: &[DamagedSnapshot]) -> Result<(), Fault> {
+    let quarantine = dir.join("quarantine").join("snap");
+    if !damaged.is_empty() {
+        remove_folder(&quarantine)?;
+        files::make_dir(&quarantine)?;
+    }
+    damaged.iter().try_for_each(|DamagedSnapshot { path, .. }| {
+        files::rename(path, &quarantine.join(path.file_name().unwrap_or_default()))
+    })
+}
+
+/// Returns all snapshots, the newest first, and those with a damaged head. Reads only their heads. Removes unfinished ones,
+/// because after a power failure they may have the right length and wrong content.
 pub(crate) fn list(
     dir: &Path,
     cluster: Option<[u8; 16]>,
-    notes: &mut Vec<String>,
-) -> Result<Vec<Snapshot>, Fault> {
+) -> Result<(Vec<Snapshot>, Vec<DamagedSnapshot>), Fault> {
     let mut found: Vec<Snapshot> = Vec::new();
+    let mut damaged = Vec::new();
     for (name, path) in files::list(dir)? {
-        if path.is_dir() && !path.join(LIST_FILE).exists() {
+        if path.is_dir() && matches!(path.join(LIST_FILE).try_exists(), Ok(false)) {
             remove_folder(&path)?;
         } else if is_snapshot_name(&name) {
             let snapshot = match describe(&path, cluster) {
-                Err(damage @ Fault::Corrupt { .. }) => {
-                    let quarantine = dir.with_file_name("quarantine").join("snap");
-                    remove_folder(&quarantine)?;
-                    files::make_dir(&quarantine)?;
-                    files::rename(&path, &quarantine.join(name))?;
-                    notes.push(format!("{}: the snapshot was set aside", damage.without_hint()));
+                Err(fault @ Fault::Corrupt { .. }) => {
+                    damaged.push(DamagedSnapshot { path, fault });
                     continue;
                 }
                 described => described?,
@@ -259,7 +281,7 @@ pub(crate) fn list(
         }
     }
     found.sort_by_key(|snapshot| std::cmp::Reverse(snapshot.applied.index()));
-    Ok(found)
+    Ok((found, damaged))
 }
 
 /// Describes a snapshot of this cluster by its head.

@@ -161,7 +161,9 @@ impl Store {
             // As long as there are legacy rows, they can replace pages that are outdated or damaged.
             let parts = match head {
                 Some(head) if head.manifest == manifest => match self.parts_from_index(&head) {
-                    Err(_) if !is_pages_only => self.pages_from_rows(&manifest, steps)?,
+                    Err(fault) if !is_pages_only && !fault.is_passing() => {
+                        self.pages_from_rows(&manifest, steps)?
+                    }
                     result => result?,
                 },
                 _ => self.pages_from_rows(&manifest, steps)?,
@@ -312,7 +314,7 @@ impl SledStore {
 
 impl KvStore for SledStore {
     fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, Fault> {
-        let value = self.db.get(key).map_err(|e| sled_read_fault("read sled", &self.dir, e))?;
+        let value = self.db.get(key).map_err(|e| sled_fault("read sled", &self.dir, e))?;
         Ok(value.map(|value| value.to_vec()))
     }
 
@@ -329,7 +331,7 @@ impl KvStore for SledStore {
 
     fn scan(&self, from: &[u8], until: &[u8], visit: KvVisitor<'_>) -> Result<(), Fault> {
         for row in self.db.range(from..until) {
-            let (key, value) = row.map_err(|e| sled_read_fault("scan sled", &self.dir, e))?;
+            let (key, value) = row.map_err(|e| sled_fault("scan sled", &self.dir, e))?;
             visit(&key, &value)?;
         }
         Ok(())
@@ -341,17 +343,11 @@ impl KvStore for SledStore {
     }
 }
 
-fn sled_read_fault(step: &'static str, dir: &Path, error: sled::Error) -> Fault {
-    match error {
-        sled::Error::Io(e) if host::is_unreadable(&e) => {
-            Fault::corrupt(dir.display(), files::UNREADABLE, REBUILD_HINT)
-        }
-        other => sled_fault(step, dir, other),
-    }
-}
-
 fn sled_fault(step: &'static str, dir: &Path, error: sled::Error) -> Fault {
     match error {
+        sled::Error::Io(_) if host::has_unreadable_file(dir) => {
+            Fault::corrupt(dir.display(), files::UNREADABLE, REBUILD_HINT)
+        }
         sled::Error::Io(e) => Fault::io(step, dir, e),
         other => Fault::corrupt(dir.display(), format!("{step}: {other}"), REBUILD_HINT),
     }

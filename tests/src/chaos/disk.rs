@@ -1,11 +1,14 @@
-//! Disk faults: a full disk, corrupt files, and syncs that are slow, hang, fail or lie.
+//! Disk faults: a full disk, corrupt files, and syncs that are slow, hang, fail or lie. In a blink, reads fail too.
 
 use super::fault::Fault;
 use super::nemesis::{FaultResult, KEEP_ENTRIES, Nemesis, SERVE_TIMEOUT};
 use super::net::{FAULT_DURATION, between};
 use super::proxy::Rule;
 use super::strace::Strace;
+use crate::cluster::Cluster;
 use crate::corruption::{self, copy_folder};
+use crate::failing_disk::FailingDisk;
+use crate::harness::wait_for;
 use crate::log_damage::{EntryDamage, ScatteredDamage, tear_last_write};
 use crate::{bad_sector, program};
 use client::v1::Warning;
@@ -289,6 +292,50 @@ impl Nemesis {
         self.wait_for_answers(50, "without the node whose sync failed").await;
         self.background_faults(Fault::FailedSync, &self.scenario.cluster.running()).await;
         self.restart_node(victim).await;
+        Ok(())
+    }
+
+    /// Lets the storage of all nodes fail for a moment. They must come back with the data that they had.
+    pub(super) async fn blink(&mut self) -> FaultResult {
+        let disk = FailingDisk::new(self.scenario.cluster.path())?;
+        let all = self.scenario.cluster.running();
+        let quarantined = |cluster: &Cluster| -> Vec<_> {
+            all.iter().map(|node| corruption::files(&cluster.nodes[*node].data.join("quarantine"))).collect()
+        };
+        let before = quarantined(&self.scenario.cluster);
+        let phases = self.monitor.phases();
+        let mut straces = Vec::new();
+        for node_index in &all {
+            straces.push(self.strace(*node_index, "inject=fsync,fdatasync:error=EIO").await?);
+        }
+        let active = self.monitor.activate(Fault::Blink, phases);
+
+        // Without a majority, the last nodes may have nothing to write.
+        let cluster = &mut self.scenario.cluster;
+        let most_have_stopped = || {
+            let exits: Vec<_> = all.iter().filter_map(|node| cluster.server(*node).try_wait()).collect();
+            std::future::ready((exits.len() * 2 >= all.len()).then_some(exits))
+        };
+        for exit in wait_for(SERVE_TIMEOUT, "the stop of most nodes", most_have_stopped).await {
+            assert_eq!(exit.code, Some(10), "the service must be started again:\n{}", exit.stderr);
+        }
+        drop(straces);
+        cluster.kill_all();
+        for node_index in &all {
+            let node = &mut cluster.nodes[*node_index];
+            node.runner.clone_from(&disk.runner);
+            let folder = ["", "sm", "log", "journal"][self.rng.random_range(0..4)];
+            let _outage = disk.fail(&node.data.join(folder).display().to_string());
+            let exit = cluster.try_start_node(*node_index).await.expect_err("it cannot read its files");
+            assert_eq!(exit.code, Some(10), "the service must be started again:\n{}", exit.stderr);
+            cluster.nodes[*node_index].runner.clear();
+        }
+        cluster.start_together(&all).await;
+        assert_eq!(quarantined(cluster), before, "intact data was set aside");
+
+        self.wait_for_answers(20, "after the disks work again").await;
+        self.background_faults(Fault::Blink, &all).await;
+        drop(active);
         Ok(())
     }
 

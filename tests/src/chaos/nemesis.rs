@@ -184,6 +184,7 @@ impl Nemesis {
             Fault::SlowSync => self.slow_sync().await,
             Fault::SlowDisks => self.slow_disks().await,
             Fault::HungDisk => self.hung_disk().await,
+            Fault::Blink => self.blink().await,
             Fault::FailedSync => self.failed_sync().await,
             Fault::LyingSync => self.lying_sync().await,
             Fault::LostDisk | Fault::OldCopy => self.lose_data(fault).await,
@@ -295,7 +296,10 @@ impl Nemesis {
 
 /// Returns true if a log line reports a panic that was not caught.
 fn is_panic(line: &str) -> bool {
-    line.contains("thread '") && line.contains(" panicked at ") && !line.contains("thread 'open-state'")
+    // sled unwraps a last sync when it is closed. That fails if the node is stopping because its disk does.
+    let is_closing_sled = line.contains("sled-0.34.7/src/pagecache/logger.rs:467:");
+    let is_caught = line.contains("thread 'open-state'") || is_closing_sled;
+    line.contains("thread '") && line.contains(" panicked at ") && !is_caught
 }
 
 /// Starts a node behind the proxy, with a clock that can be changed.

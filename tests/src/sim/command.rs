@@ -1,7 +1,7 @@
 //! The command `tests sim`, which `scripts/sim.sh` runs. It runs many seeds in parallel, and prints
 //! their violations and the coverage of faults.
 
-use crate::sim::coverage::{empty_cells, format_table};
+use crate::sim::coverage::{FaultEffect, empty_cells, format_table};
 use crate::sim::reduction::Reduction;
 use crate::sim::run::{Fate, SimReport, SplitChange, run_reduced};
 use crate::sim::shrink::shrink;
@@ -67,6 +67,10 @@ struct Totals {
     liveness_seeds: u64,
     /// The seed with the slowest of those payments.
     slowest_seed: u64,
+    /// The number of seeds in which a faulty minority has stayed, by their numbers of voters.
+    minority_seeds: BTreeMap<usize, u64>,
+    /// The seed with the slowest payment under such a minority.
+    slowest_minority_seed: u64,
     /// The number of seeds that have reached each of these histories.
     split_changes: BTreeMap<SplitChange, u64>,
     /// The sums of their numbers.
@@ -212,6 +216,15 @@ impl Totals {
             self.slowest_seed = report.seed;
             sum.liveness.slowest = report.liveness.slowest;
         }
+        if report.minority.payments > 0 {
+            *self.minority_seeds.entry(report.minority.voters).or_default() += 1;
+        }
+        sum.minority.payments += report.minority.payments;
+        sum.minority.faulty_leaders += report.minority.faulty_leaders;
+        if report.minority.slowest > sum.minority.slowest {
+            self.slowest_minority_seed = report.seed;
+            sum.minority.slowest = report.minority.slowest;
+        }
         sum.autopilot.replacements += report.autopilot.replacements;
         sum.autopilot.timed += report.autopilot.timed;
         sum.autopilot.slowest = sum.autopilot.slowest.max(report.autopilot.slowest);
@@ -233,11 +246,19 @@ impl Totals {
             None
         } else if self.liveness_seeds * 4 < self.seeds {
             Some("the check of liveness applied to less than a quarter of the seeds")
+        } else if self.sum.minority.faulty_leaders * 8 < self.seeds {
+            Some("a voter that stays faulty has led in less than an eighth of the seeds")
+        } else if self.count(FaultEffect::ReadError) == 0 || self.count(FaultEffect::WriteError) == 0 {
+            Some("no read, or no write, has failed in a blink")
         } else if !self.split_changes.keys().any(|history| history.fate == Fate::Uncommitted) {
             Some("no voter has lost data after an uncommitted membership change")
         } else {
             None
         }
+    }
+
+    fn count(&self, effect: FaultEffect) -> u64 {
+        self.sum.faults.iter().filter(|((other, _), _)| *other == effect).map(|(_, count)| count).sum()
     }
 
     fn print(&self, elapsed: Duration, cpu: Duration) {
@@ -274,6 +295,14 @@ impl Totals {
             self.liveness_seeds,
             self.sum.liveness.slowest.as_secs_f64(),
             self.slowest_seed
+        );
+        println!(
+            "faulty minority: {} payments, the slowest in {:.1} s (seed {}); {} faulty leaders; seeds by voters: {:?}",
+            self.sum.minority.payments,
+            self.sum.minority.slowest.as_secs_f64(),
+            self.slowest_minority_seed,
+            self.sum.minority.faulty_leaders,
+            self.minority_seeds
         );
         println!(
             "autopilot: {} replacements; the slowest payment around {} timed ones took {:.1} s",

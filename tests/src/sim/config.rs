@@ -53,6 +53,8 @@ pub struct SimConfig {
     pub weights: Vec<(FaultAction, u32)>,
     /// True if lasting faults, such as a disk that hangs, occur beside the weighted ones.
     pub has_lasting_faults: bool,
+    /// True if disks blink beside the weighted faults.
+    pub has_blinks: bool,
     /// The times of the autopilot, in those seeds that turn it on.
     pub autopilot: Option<AutopilotTimes>,
     /// The time between two calls of a client.
@@ -73,6 +75,10 @@ impl SimConfig {
     pub fn from_seed(seed: u64) -> SimConfig {
         let has_lasting_faults = rng(seed, stream::HAS_LASTING_FAULTS).random_ratio(1, 4);
         let autopilot = autopilot_times(&mut rng(seed, stream::AUTOPILOT_CONFIG));
+        let disk_rng = &mut rng(seed, stream::DISK_CONFIG);
+        let has_blinks = disk_rng.random_ratio(1, 4);
+        // A ledger that keeps nothing in memory reads its disk all the time.
+        let memory_bytes = disk_rng.random_ratio(1, 4).then_some(1);
         let rng = &mut rng(seed, stream::CONFIG);
 
         let voters = one_of(rng, [3, 3, 3, 4, 5, 5, 5, 6, 7]);
@@ -84,7 +90,7 @@ impl SimConfig {
             cache_bytes: one_of(rng, [4 << 10, 64 << 10, 1 << 20]),
             chunk_bytes: one_of(rng, [8 << 10, 32 << 10, 256 << 10]),
         };
-        let state = state_settings(rng, seed);
+        let state = StateSettings { memory_bytes, ..state_settings(rng, seed) };
 
         let network = NetworkConfig {
             // Never zero, because simulated time would stop if nodes could talk without delay.
@@ -127,6 +133,7 @@ impl SimConfig {
             fault_interval,
             weights,
             has_lasting_faults,
+            has_blinks,
             autopilot,
             think_time,
             policy,

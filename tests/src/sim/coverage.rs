@@ -54,6 +54,12 @@ pub enum FaultEffect {
     HungLog,
     /// A task was blocked, because it had synced another file on a disk that hangs.
     HungState,
+    /// A task was blocked, because it had read a file on a disk that hangs.
+    HungRead,
+    /// A read failed while the disk blinked.
+    ReadError,
+    /// A sync failed while the disk blinked.
+    WriteError,
     /// One of many batches that were sent at once was decided.
     Overload,
     /// A leader stamped an entry after its clock had jumped.

@@ -1,14 +1,17 @@
 //! The nemesis of the simulation. It injects one random fault after another: crashes, partitions,
 //! full disks and clock skew.
 //!
-//! `damage` has the corruption and loss of disks, `membership` the membership changes, and `lasting`
-//! the faults that last while every process runs.
+//! `damage` has the corruption and loss of disks, `membership` the membership changes, `lasting`
+//! the faults that last while every process runs, `blink` the passing errors of disks, and `minority` the faults that never end.
 
+mod blink;
 mod damage;
 mod lasting;
 mod membership;
+mod minority;
 
 pub use lasting::LastingFault;
+pub use minority::NodeFault;
 
 use crate::note;
 use crate::sim::actions::{FaultAction, MEMBERSHIP_CHANGES};

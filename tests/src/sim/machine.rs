@@ -12,6 +12,7 @@ use node::host::{KvStore, SimulatedMachine, SyncCallback};
 use parking_lot::Mutex;
 use rand::RngExt;
 use rand::rngs::SmallRng;
+use rustix::io::Errno;
 use std::future::Future;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -71,6 +72,18 @@ pub enum DiskPart {
     State,
     /// Both.
     Whole,
+    /// A task that reads a file is blocked from its next await on.
+    Reads,
+}
+
+/// The calls that fail with `EIO` while a disk blinks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Blink {
+    /// Reads of checkpoints and snapshots, as if they had a volume of their own.
+    StateReads,
+    Reads,
+    Writes,
+    ReadsAndWrites,
 }
 
 /// The machine of one node from its start to its crash, or the machine for everything that is not a
@@ -107,6 +120,9 @@ struct MachineDisk {
     /// A log sync ends only with this lock. It is fair, so the syncs keep their order.
     log_lock: Arc<tokio::sync::Mutex<()>>,
     hung_part: Option<DiskPart>,
+    blink: Option<Blink>,
+    /// Set once a call has failed in a blink.
+    has_blinked: bool,
     /// Looking for bad sectors takes time, so only damaged disks do.
     may_have_bad_sectors: bool,
     /// Set once the disk has hung.
@@ -156,6 +172,8 @@ impl Machine {
             log_free_at: Instant::now(),
             log_lock: Arc::default(),
             hung_part: None,
+            blink: None,
+            has_blinked: false,
             may_have_bad_sectors: false,
             has_hung: false,
             space: DiskSpace::Enough,
@@ -217,6 +235,16 @@ impl Machine {
         self.machine_disk().lock().space = DiskSpace::Enough;
     }
 
+    /// Begins or ends a blink of the disk.
+    pub fn set_blink(&self, blink: Option<Blink>) {
+        self.machine_disk().lock().blink = blink;
+    }
+
+    /// Returns true if any call has failed in a blink.
+    pub fn has_blinked(&self) -> bool {
+        self.machine_disk().lock().has_blinked
+    }
+
     /// Lets each later sync of the log take so much longer.
     pub fn delay_log_syncs(&self, delay: Duration) {
         self.machine_disk().lock().log_sync_delay = delay;
@@ -225,7 +253,11 @@ impl Machine {
     /// Lets the disk hang while `work` runs. A restarted node has another machine, whose disk works.
     pub async fn hang_during(&self, part: DiskPart, work: impl Future<Output = ()>) {
         let log_lock = self.machine_disk().lock().log_lock.clone();
-        let _guard = if part == DiskPart::State { None } else { Some(log_lock.lock().await) };
+        let _guard = if matches!(part, DiskPart::State | DiskPart::Reads) {
+            None
+        } else {
+            Some(log_lock.lock().await)
+        };
         self.machine_disk().lock().hung_part = Some(part);
         self.machine_disk().lock().has_hung = true;
         work.await;
@@ -268,10 +300,32 @@ struct LogSync {
 impl MachineDisk {
     /// Records a failed sync, and returns its error.
     fn fail_sync(&mut self, path: &Path) -> io::Error {
+        self.disk.fail_sync(path);
+        if self.blinks_at_writes() {
+            return self.fail_in_blink(FaultEffect::WriteError);
+        }
         self.was_full = true;
         self.coverage.hit(FaultEffect::DiskFull);
-        self.disk.fail_sync(path);
         io::Error::from(io::ErrorKind::StorageFull)
+    }
+
+    fn blinks_at_writes(&self) -> bool {
+        matches!(self.blink, Some(Blink::Writes | Blink::ReadsAndWrites))
+    }
+
+    fn blinks_at_read(&self, path: &Path) -> bool {
+        let is_of_state = || ["sm", "snap"].iter().any(|folder| path.starts_with(self.root.join(folder)));
+        match self.blink {
+            Some(Blink::Reads | Blink::ReadsAndWrites) => true,
+            Some(Blink::StateReads) => is_of_state(),
+            Some(Blink::Writes) | None => false,
+        }
+    }
+
+    fn fail_in_blink(&mut self, effect: FaultEffect) -> io::Error {
+        self.has_blinked = true;
+        self.coverage.hit(effect);
+        Errno::IO.into()
     }
 
     fn write_crash_image(&mut self, to: &Path, kind: CrashKind) -> Loss {
@@ -297,7 +351,7 @@ impl MachineDisk {
         }
         self.log_free_at = self.log_free_at.max(Instant::now()) + latency + self.log_sync_delay;
 
-        self.log_failed |= self.space == DiskSpace::Full;
+        self.log_failed |= self.space == DiskSpace::Full || self.blinks_at_writes();
         if self.log_failed {
             self.log_failures.get_or_insert(LogFailures { first: Instant::now(), count: 0 }).count += 1;
         }
@@ -324,9 +378,18 @@ impl SimulatedMachine for Machine {
         self.machine_disk().lock().id
     }
 
-    fn has_bad_sector(&self, path: &Path, bytes: std::ops::Range<u64>) -> bool {
-        let is_suspect = self.disk.as_ref().is_some_and(|disk| disk.lock().may_have_bad_sectors);
-        is_suspect && crate::bad_sector::is_among(path, bytes)
+    fn read(&self, path: &Path, bytes: std::ops::Range<u64>) -> io::Result<()> {
+        let Some(disk) = &self.disk else { return Ok(()) };
+        let mut machine_disk = disk.lock();
+        if machine_disk.hung_part == Some(DiskPart::Reads) {
+            machine_disk.coverage.hit(FaultEffect::HungRead);
+            self.scheduler.block_after_poll(self.number);
+        }
+        if machine_disk.blinks_at_read(path) {
+            return Err(machine_disk.fail_in_blink(FaultEffect::ReadError));
+        }
+        let is_bad = machine_disk.may_have_bad_sectors && crate::bad_sector::is_among(path, bytes);
+        if is_bad { Err(Errno::IO.into()) } else { Ok(()) }
     }
 
     fn sync(&self, path: &Path) -> io::Result<()> {
@@ -335,6 +398,7 @@ impl SimulatedMachine for Machine {
         let mut machine_disk = disk.lock();
         let machine_disk = &mut *machine_disk;
         let fails = machine_disk.space == DiskSpace::Full
+            || machine_disk.blinks_at_writes()
             || (machine_disk.space == DiskSpace::Scarce && machine_disk.rng.random());
         if fails {
             return Err(machine_disk.fail_sync(path));

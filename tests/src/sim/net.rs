@@ -155,9 +155,17 @@ impl Net {
         inner.cut_links = links;
     }
 
-    /// Blocks the calls on exactly these links, as a firewall does that drops their packets.
-    pub fn set_blocked_calls(&self, calls: BTreeSet<Link>) {
-        self.inner.lock().blocked_calls = calls;
+    /// Blocks the calls on these links, too, as a firewall does that drops their packets.
+    pub fn block_calls(&self, calls: &BTreeSet<Link>) {
+        self.inner.lock().blocked_calls.extend(calls);
+    }
+
+    pub fn unblock_calls(&self, calls: &BTreeSet<Link>) {
+        self.inner.lock().blocked_calls.retain(|call| !calls.contains(call));
+    }
+
+    pub fn cut_links(&self) -> BTreeSet<Link> {
+        self.inner.lock().cut_links.clone()
     }
 
     fn is_blocked(&self, call: Link) -> bool {

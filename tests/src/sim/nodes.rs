@@ -10,7 +10,7 @@ use crate::note;
 use crate::sim::config::SimConfig;
 use crate::sim::coverage::{Coverage, FaultEffect, Phase};
 use crate::sim::disk::Loss;
-use crate::sim::machine::{CrashKind, DiskFaults, DiskSetup, Machine};
+use crate::sim::machine::{Blink, CrashKind, DiskFaults, DiskSetup, Machine};
 use crate::sim::net::{Net, SimTransport};
 use crate::sim::scheduler::{MachineId, Scheduler};
 use crate::sim::trace::Trace;
@@ -62,6 +62,7 @@ pub struct SimNode {
     pub leaving: bool,
     /// The disk is full until then.
     full_until: Option<Instant>,
+    blink: Option<Blink>,
     /// The node stays down until then.
     pub down_until: Option<Instant>,
     /// True from a flipped bit until the node has caught up.
@@ -88,6 +89,13 @@ pub struct SimNode {
     is_repairing: bool,
     /// Faults that no damage to the disk explains.
     pub unexplained: Vec<String>,
+}
+
+impl SimNode {
+    fn free_disk(&mut self) {
+        self.full_until = None;
+        self.machine.iter().for_each(|machine| machine.free_disk());
+    }
 }
 
 /// All nodes of a simulation, whether they are up or down.
@@ -162,6 +170,7 @@ impl SimNodes {
             joining: false,
             leaving: false,
             full_until: None,
+            blink: None,
             down_until: None,
             damaged: false,
             flips: Vec::new(),
@@ -218,6 +227,7 @@ impl SimNodes {
             if sim_node.full_until.is_some_and(|until| Instant::now() < until) {
                 machine.fill_disk();
             }
+            machine.set_blink(sim_node.blink);
             sim_node.machine = Some(machine.clone());
             sim_node.incarnation += 1;
 
@@ -438,26 +448,30 @@ impl SimNodes {
         }
     }
 
+    /// Begins or ends a blink of a node's disk. It outlasts restarts.
+    pub fn set_blink(&self, id: NodeId, blink: Option<Blink>) {
+        self.with_node(id, |sim_node| {
+            sim_node.blink = blink;
+            sim_node.machine.iter().for_each(|machine| machine.set_blink(blink));
+        });
+    }
+
     /// Frees the full disks whose time is over.
     pub fn free_expired_disks(&self) {
-        self.free_disks_if(|until| Instant::now() >= until);
-    }
-
-    /// Frees all full disks.
-    pub fn free_all_disks(&self) {
-        self.free_disks_if(|_| true);
-    }
-
-    fn free_disks_if(&self, is_due: impl Fn(Instant) -> bool) {
         let mut inner = self.inner.lock();
-        for sim_node in inner.nodes.values_mut() {
-            if sim_node.full_until.is_some_and(&is_due) {
-                sim_node.full_until = None;
-                if let Some(machine) = &sim_node.machine {
-                    machine.free_disk();
-                }
-            }
-        }
+        let is_due =
+            |sim_node: &&mut SimNode| sim_node.full_until.is_some_and(|until| Instant::now() >= until);
+        inner.nodes.values_mut().filter(is_due).for_each(SimNode::free_disk);
+    }
+
+    /// Ends a node's full disk, its blink, its downtime and the skew of its clock.
+    pub fn heal(&self, id: NodeId) {
+        self.set_blink(id, None);
+        self.with_node(id, |sim_node| {
+            sim_node.free_disk();
+            sim_node.down_until = None;
+            sim_node.clock.set_offset_ms(0);
+        });
     }
 
     /// The current phase of the cluster. `changing` is true while a membership change or a

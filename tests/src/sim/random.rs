@@ -20,6 +20,10 @@ pub mod stream {
     pub const AUTOPILOT_CONFIG: u64 = 40;
     pub const AUTOPILOT_CHECK: u64 = 41;
     pub const SPLIT_CHANGE: u64 = 42;
+    pub const DISK_CONFIG: u64 = 43;
+    pub const BLINKS: u64 = 44;
+    pub const BLINK_CHECK: u64 = 45;
+    pub const FAULTY_MINORITY: u64 = 46;
 
     pub fn watcher(number: u64) -> u64 {
         20 + number

@@ -23,7 +23,7 @@ pub struct Reduction {
     /// Lose, delay and repeat no messages
     #[arg(long)]
     pub calm: bool,
-    /// Have no slow syncs, and no power cuts during writes
+    /// Have no slow syncs, no passing errors, and no power cuts during writes
     #[arg(long)]
     pub good_disk: bool,
     /// Have no hanging disks, barred calls and overload in the fault phase
@@ -50,6 +50,7 @@ impl Reduction {
             config.network = NetworkConfig { delay: config.network.delay, ..NetworkConfig::default() };
         }
         if self.good_disk {
+            config.has_blinks = false;
             config.disk = DiskFaults { sync_time: config.disk.sync_time, ..DiskFaults::default() };
         }
     }

@@ -2,16 +2,19 @@
 //!
 //! 1. The cluster is formed, and the ledger gets its fixture.
 //! 2. Clients send the workload while the nemesis injects faults.
-//! 3. All faults are healed, and the cluster must recover (`recovery`).
-//! 4. It must stay live under one lasting fault (`liveness`). With the `autopilot`, it must replace a dead voter.
+//! 3. A majority of the voters is healed, and must decide payments (`minority`). Then all faults are healed, and the cluster must
+//!    recover (`recovery`).
+//! 4. It must stay live under one lasting fault (`liveness`), and lose nothing in a `blink` of its disks. With the `autopilot`, it must replace a dead voter.
 //!    A payment must survive a membership change during a partition, and a loss of data (`split_change`).
 //! 5. The checkers compare the history, the log and all nodes with a reference ledger (`report`).
 //!
 //! The tasks in `observer` run beside all phases.
 
 mod autopilot;
+mod blink;
 mod history;
 mod liveness;
+mod minority;
 mod observer;
 mod recovery;
 mod report;
@@ -55,7 +58,7 @@ const RECOVERY_TIMEOUT: Duration = Duration::from_secs(60);
 /// The maximum time until every node answers a linearizable read after recovery.
 const READ_TIMEOUT: Duration = Duration::from_secs(20);
 /// The time limit of a simulation, in simulated time.
-const SIMULATION_TIMEOUT: Duration = Duration::from_secs(420);
+const SIMULATION_TIMEOUT: Duration = Duration::from_secs(480);
 /// The maximum number of violations that are kept of one check.
 const MAX_VIOLATIONS_PER_CHECK: usize = 5;
 /// The time for which clients go on after recovery.
@@ -91,6 +94,8 @@ pub struct SimReport {
     /// Faults that took effect.
     pub faults: Counts,
     pub liveness: Liveness,
+    /// The payments while a minority of the voters stayed faulty.
+    pub minority: Liveness,
     pub autopilot: AutopilotReport,
     pub split_change: Option<SplitChange>,
     /// Messages between nodes.
@@ -258,14 +263,18 @@ async fn simulate(
         let lasting = injector.clone().run_lasting(clients.clone(), rng(seed, stream::LASTING_FAULTS));
         client_tasks.push(node::host::spawn(lasting));
     }
+    if config.has_blinks {
+        client_tasks.push(node::host::spawn(injector.clone().run_blinks(rng(seed, stream::BLINKS))));
+    }
     note!(trace, "the fault phase begins");
     net.set_config(config.network);
     nodes.set_disk_faults(config.disk);
     injector.run(rng(seed, stream::FAULTS), Instant::now() + config.fault_duration).await;
     note!(trace, "the fault phase is over");
-    coverage.pause();
 
-    // 3. Heal everything, and let the cluster recover.
+    // 3. Heal a majority, then everything, and let the cluster recover.
+    let minority = simulation.check_faulty_minority().await;
+    coverage.pause();
     simulation.heal();
     note!(trace, "{} messages were carried, {} streams begun", net.message_count(), net.stream_count());
     simulation.wait_for_recovery().await;
@@ -284,6 +293,7 @@ async fn simulate(
     let mut liveness = Liveness::default();
     if simulation.violations.lock().is_empty() {
         liveness = simulation.check_liveness().await;
+        simulation.check_blink().await;
         simulation.check_autopilot().await;
         simulation.check_slow_disks().await;
         split_change = simulation.check_split_change().await;
@@ -294,6 +304,7 @@ async fn simulate(
     let mut report = simulation.check(last_index).await;
     report.faults = coverage.counts();
     report.liveness = liveness;
+    report.minority = minority;
     report.split_change = split_change;
     report.autopilot = *simulation.autopilot.lock();
     report.messages = net.message_count();
@@ -322,13 +333,7 @@ impl Simulation {
     fn heal(&self) {
         self.injector.net.set_cut_links(BTreeSet::new());
         self.disable_random_faults();
-        self.nodes().free_all_disks();
-        for node in self.nodes().all() {
-            self.nodes().with_node(node, |sim_node| {
-                sim_node.down_until = None;
-                sim_node.clock.set_offset_ms(0);
-            });
-        }
+        self.nodes().all().into_iter().for_each(|node| self.nodes().heal(node));
     }
 
     fn report_violation(&self, checker: &str, violation: &str) {

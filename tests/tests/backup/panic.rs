@@ -35,7 +35,7 @@ fn assert_balance(machines: &Machines, machine: &str, yuan: &str) {
 
 async fn panic_in_reads(machines: &Machines, machine: &str) {
     let settle = format!("--beneficiary {PERSON} --institution {HOSPITAL} --amount 1.00 --bill {BILL}");
-    let dry_run = machines.gongji(&format!("send settle {settle} --forecast --addr {machine}:7701"), "");
+    let dry_run = machines.gongji(&format!("send settle {settle} --dry-run --addr {machine}:7701"), "");
     assert!(dry_run.code != Some(0) && dry_run.stderr.contains("meets a bug"), "{dry_run:?}");
 
     let keyring = client::Keyring::open(machines.folder.path().join("certs")).expect("certificates");

@@ -106,10 +106,8 @@ fn verify_records(path: &Path, offset: &mut u64) -> io::Result<()> {
     let from = *offset;
     let mut file = records_at(path, from)?;
     while *offset < from + STEP_BYTES && !file.fill_buf()?.is_empty() {
-        let decoded = Record::decode(&mut file);
-        let end = file.stream_position()?;
-        host::check_readable(path, *offset..end).and(decoded)?;
-        *offset = end;
+        Record::decode(&mut file)?;
+        *offset = file.stream_position()?;
     }
     Ok(())
 }

@@ -2,7 +2,7 @@
 //!
 //! The leader judges its own progress, whatever the cause is: a disk that hangs, a stuck thread, a firewall. It
 //! transfers leadership if it applies nothing while another voter has applied more, or if a majority of the voters
-//! acknowledges its heartbeats but cannot call it. Neither happens under full load or on a slow link. Nothing here
+//! does not call it while one of them could lead. Neither happens under full load or on a slow link. Nothing here
 //! reads the state, whose lock may be stuck, too.
 //!
 //! A leader also steps down if its clock is skewed (`clocks`), and when the node stops (`crate::server`).
@@ -30,13 +30,13 @@ struct LeaderProgress {
     applied: u64,
     /// The last time at which the leader had applied a new entry, or had no committed one to apply.
     last_progress: Instant,
-    /// For each other voter, the time since which it has acknowledged the heartbeats without a break.
-    responsive_since: BTreeMap<NodeId, Instant>,
+    /// For each other voter, whether it acknowledges the heartbeats, and the time since which that has been so.
+    responsive: BTreeMap<NodeId, (bool, Instant)>,
 }
 
 impl LeaderProgress {
     fn new() -> LeaderProgress {
-        LeaderProgress { applied: 0, last_progress: Instant::now(), responsive_since: BTreeMap::new() }
+        LeaderProgress { applied: 0, last_progress: Instant::now(), responsive: BTreeMap::new() }
     }
 
     fn observe(&mut self, status: &RaftStatus) {
@@ -45,11 +45,11 @@ impl LeaderProgress {
             self.last_progress = Instant::now();
         }
 
-        self.responsive_since.retain(|voter, _| status.responsive.contains(voter));
-        for voter in status.responsive.intersection(&status.voters) {
-            if *voter != status.node {
-                self.responsive_since.entry(*voter).or_insert_with(Instant::now);
-            }
+        let is_responsive = |voter: &NodeId| status.responsive.contains(voter);
+        self.responsive
+            .retain(|voter, (was, _)| status.voters.contains(voter) && *was == is_responsive(voter));
+        for voter in status.voters.iter().filter(|voter| **voter != status.node) {
+            self.responsive.entry(*voter).or_insert_with(|| (is_responsive(voter), Instant::now()));
         }
     }
 }
@@ -78,14 +78,16 @@ impl Consensus {
             progress.observe(&status);
 
             let (next, why) = if let Some(next) = self.successor_if_stalled(&status, &progress).await {
-                (Some(next), "it applies no log entries, although other voters do: check its disks")
-            } else if self.is_unreachable(&status, &progress) {
-                (None, "most voters cannot call it: check the way to its port for other nodes")
+                (next, "it applies no log entries, although other voters do: check its disks")
+            } else if self.is_unreachable(&status, &progress)
+                && let Some(next) = self.choose_successor(&status, None).await
+            {
+                (next.node, "most voters cannot call it: check the way to its port for other nodes")
             } else {
                 continue;
             };
 
-            let next = self.transfer_leadership(next, self.lease()).await;
+            let next = self.transfer_leadership(Some(next), self.lease()).await;
             // Logging comes last, because the log may lie on the disk that hangs.
             tracing::warn!(?next, "this node gives up the lead, because {why}");
             progress = LeaderProgress::new();
@@ -107,15 +109,14 @@ impl Consensus {
         (is_still_stalled && next.applied > now.applied).then_some(next.node)
     }
 
-    /// True if a majority of the voters acknowledges this leader but has not called it for long. Those voters can
-    /// elect a leader without it.
+    /// True if a majority of the voters has not called this leader for long. It may still have a quorum, through those of
+    /// them that it can call.
     fn is_unreachable(&self, status: &RaftStatus, progress: &LeaderProgress) -> bool {
         let last_calls = self.last_calls.lock();
         let max_silence = INBOUND_TIMEOUT.max(self.lease() * 2);
         let mut unable_to_call = 0;
-        for (voter, responsive_since) in &progress.responsive_since {
-            let silent_since =
-                last_calls.get(voter).map_or(responsive_since, |call| call.max(responsive_since));
+        for (voter, (_, since)) in &progress.responsive {
+            let silent_since = last_calls.get(voter).map_or(since, |call| call.max(since));
             if silent_since.elapsed() >= max_silence {
                 unable_to_call += 1;
             }

@@ -7,6 +7,7 @@ use super::{Consensus, RaftStatus, Role};
 use crate::raft::types::NodeId;
 use ledger::Stamp;
 use proto::v1::{Fitness, NodeStatusResponse};
+use std::collections::BTreeSet;
 use std::time::Duration;
 use tokio::time::timeout;
 
@@ -18,9 +19,11 @@ pub(super) struct Successor {
     pub node: NodeId,
 }
 
-/// True if a voter's own word and its clock let it lead. One that is cut off may only lack a leader that works.
-fn can_lead(response: &NodeStatusResponse, now: Stamp) -> bool {
+/// True if a voter's own word, its clock and its links let it lead. One that is cut off may only lack a leader that works.
+fn can_lead(response: &NodeStatusResponse, voters: &BTreeSet<NodeId>, now: Stamp) -> bool {
+    let reachable = voters.iter().filter(|voter| !response.unreachable.contains(voter));
     matches!(response.fitness(), Fitness::Unspecified | Fitness::Fit | Fitness::CutOff)
+        && reachable.count() * 2 > voters.len()
         && !is_skewed(difference(Stamp(response.clock_ms), now))
 }
 
@@ -35,7 +38,8 @@ impl Consensus {
         let ask = async |node: NodeId| {
             let member = status.members.get(&node)?;
             let response = timeout(self.election_timeout, self.peer_status(node, member)).await.ok()??;
-            can_lead(&response, now).then_some(Successor { applied: response.digest_index, node })
+            can_lead(&response, &status.voters, now)
+                .then_some(Successor { applied: response.digest_index, node })
         };
         // A leader stops serving as soon as the transfer begins, so its successor must have caught up.
         let candidates = status.voters.iter().copied().filter(|voter| {
@@ -70,13 +74,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn neither_a_wrong_clock_nor_a_hung_disk_gets_the_lead() {
+    fn no_wrong_clock_hung_disk_or_cut_line_gets_the_lead() {
         let now = Stamp(1_000_000);
         let says = |fitness: Fitness, clock_ms| NodeStatusResponse {
             fitness: fitness.into(),
             clock_ms,
             ..Default::default()
         };
+        let can_lead =
+            |response: &NodeStatusResponse, now| can_lead(response, &BTreeSet::from([1, 2, 3]), now);
+        let misses = |unreachable| NodeStatusResponse { unreachable, ..says(Fitness::Fit, now.0) };
+        assert!(can_lead(&misses(vec![1, 9]), now) && !can_lead(&misses(vec![1, 2]), now));
         assert!(can_lead(&says(Fitness::Fit, now.0 + 2_000), now));
         assert!(can_lead(&says(Fitness::CutOff, now.0), now));
         assert!(!can_lead(&says(Fitness::Fit, now.0 + 30_000), now));

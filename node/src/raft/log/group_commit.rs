@@ -5,8 +5,9 @@
 
 use super::progress::LogProgress;
 use super::{LogGuard, StoredTypes, promise_of, write};
+use host::DiskLock;
 use host::SyncCallback;
-use parking_lot::{Mutex, RwLock};
+use parking_lot::Mutex;
 use raft_log::RaftLog;
 use std::path::Path;
 use std::sync::{Arc, Weak};
@@ -23,7 +24,7 @@ const MAX_PAUSE: Duration = Duration::from_millis(200);
 /// The appends that wait for a shared sync.
 pub(super) struct GroupCommit {
     /// The task that waits for the sync must not keep the log open.
-    log: Weak<RwLock<RaftLog<StoredTypes>>>,
+    log: Weak<DiskLock<RaftLog<StoredTypes>>>,
     folder: Arc<Path>,
     progress: Arc<LogProgress>,
     waiting: Mutex<Vec<SyncCallback>>,

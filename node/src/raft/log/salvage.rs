@@ -25,7 +25,7 @@ use state::batch::Batch;
 use state::{LogId, files};
 use std::collections::BTreeMap;
 use std::fs::File;
-use std::io::{self, BufReader, Seek, SeekFrom, Write};
+use std::io::{self, BufReader, Write};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -117,10 +117,8 @@ pub(in crate::raft) fn log_files(dir: &Path) -> Result<Vec<LogFile>, Fault> {
 }
 
 /// Opens a file for reading records from an offset on.
-pub(in crate::raft) fn records_at(path: &Path, offset: u64) -> io::Result<BufReader<File>> {
-    let mut file = BufReader::new(File::open(path)?);
-    file.seek(SeekFrom::Start(offset))?;
-    Ok(file)
+pub(in crate::raft) fn records_at(path: &Path, offset: u64) -> io::Result<BufReader<host::FileReader>> {
+    host::FileReader::open(path, offset).map(BufReader::new)
 }
 
 /// Reads a whole file, except for the blocks that the disk has lost.
@@ -166,10 +164,12 @@ impl EntryLocation {
 impl Salvage {
     /// Reads the log in a folder. Nothing is changed.
     pub fn read(dir: &Path) -> Result<Salvage, Fault> {
+        let copied_vote = VoteCopy::next_to(dir).read();
+        files::damage_of(copied_vote.clone())?;
         let mut salvage = Salvage {
             dir: dir.to_path_buf(),
-            copied_vote: VoteCopy::next_to(dir).read().ok().flatten(),
-            synced: SyncedMark::next_to(dir).read(),
+            copied_vote: copied_vote.ok().flatten(),
+            synced: SyncedMark::next_to(dir).read()?,
             ..Salvage::default()
         };
         let files = log_files(dir)?;

@@ -6,6 +6,7 @@
 
 use super::StoredLogId;
 use crate::raft::promises::Promise;
+use host::fault::Fault;
 use parking_lot::Mutex;
 use raft_log::codeq::{Decode, Encode};
 use state::{LogId, files};
@@ -29,9 +30,9 @@ impl SyncedMark {
     }
 
     /// An entry that has been synced.
-    pub fn read(&self) -> Option<LogId> {
-        let bytes = std::fs::read(&self.path).ok()?;
-        Some(StoredLogId::decode(files::strip_checksum(&bytes).ok()?).ok()?.0)
+    pub fn read(&self) -> Result<Option<LogId>, Fault> {
+        let decode = |bytes: Vec<u8>| Some(StoredLogId::decode(files::strip_checksum(&bytes).ok()?).ok()?.0);
+        Ok(files::read(&self.path)?.and_then(decode))
     }
 
     /// Notes the end of a log that has just been synced. After an error, the older mark is still true.

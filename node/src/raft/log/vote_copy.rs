@@ -69,7 +69,7 @@ impl VoteCopy {
     /// Writes the file again if it is damaged. Returns that damage.
     pub(in crate::raft) fn repair(&self) -> Result<Option<Fault>, Fault> {
         let written = self.written.lock();
-        let (Some(vote), Err(damage)) = (*written, self.read()) else { return Ok(None) };
+        let (Some(vote), Some(damage)) = (*written, files::damage_of(self.read())?) else { return Ok(None) };
         files::replace(&self.path, &encode(vote))?;
         Ok(Some(damage))
     }

@@ -13,7 +13,6 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 use tokio::time::timeout;
-use tonic::Code;
 
 /// The timeout for the description of a log.
 const DESCRIBE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -47,8 +46,6 @@ impl TryFrom<pb::DescribeLogResponse> for PeerLog {
 /// The reason why a peer has not described its log.
 pub(super) enum Refusal {
     Silent,
-    /// Its program does not know the call.
-    OldProgram,
     /// This node was removed from the cluster, or its addition was never committed.
     Removed,
 }
@@ -68,7 +65,6 @@ async fn describe_log(pool: &ConnectionPool, node: NodeId, member: &Member) -> R
     let request = pb::DescribeLogRequest { header: Some(pool.header(node, member)) };
     match timeout(DESCRIBE_TIMEOUT, client.describe_log(request)).await {
         Ok(Ok(response)) => response.into_inner().try_into().map_err(|_| Refusal::Silent),
-        Ok(Err(error)) if error.code() == Code::Unimplemented => Err(Refusal::OldProgram),
         Ok(Err(error)) if status::reason_of(&error) == Some(Reason::NodeRemoved) => Err(Refusal::Removed),
         Ok(Err(_)) | Err(_) => Err(Refusal::Silent),
     }

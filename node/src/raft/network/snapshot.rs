@@ -59,7 +59,7 @@ impl PeerNetwork {
         let (sender, chunks) = mpsc::channel(MAX_QUEUED_CHUNKS);
         let sending = async {
             let sent = send_chunks(&outgoing, first, sender).await;
-            if sent.as_ref().is_err_and(host::is_unreadable) {
+            if sent.as_ref().is_err_and(host::is_disk_error) {
                 self.pool.transfers.mark_suspect();
             }
             sent.map_err(|error| failed(&error))

@@ -9,7 +9,6 @@ use parking_lot::Mutex;
 use state::{Parts, Snapshot};
 use std::collections::HashMap;
 use std::fs::File;
-use std::io::Read;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -120,10 +119,10 @@ impl Transfers {
 
     /// Pins a snapshot that a node has asked for, to repair itself. Returns the list of its pages.
     pub(crate) fn offer_snapshot(&self, to: NodeId, snapshot: Snapshot) -> Result<Vec<u8>, Fault> {
-        let mut outgoing = OutgoingSnapshot::open(snapshot, SnapshotForm::Parts)?;
-        let mut list = Vec::new();
-        let read = outgoing.file.read_to_end(&mut list);
+        let outgoing = OutgoingSnapshot::open(snapshot, SnapshotForm::Parts)?;
+        let mut list = vec![0; outgoing.bytes as usize];
         let path = &outgoing.snapshot.path;
+        let read = host::read_exact_at(&outgoing.file, &outgoing.snapshot.list_path(), &mut list, 0);
         let damaged = |what: &str| Fault::corrupt(path.display(), what, "the node replaces this snapshot");
         read.map_err(|e| state::files::read_fault(path, e, damaged))?;
         self.record_snapshot(to, &Arc::new(outgoing));

@@ -40,7 +40,7 @@ impl ClusterService {
     /// Refuses the settings while a node may run, or go back to, a program that cannot read them.
     async fn check_programs_know_autopilot(&self) -> Result<(), Status> {
         self.shared.wait_until_fresh(None).await?;
-        if self.shared.reader()?.rule_level() >= RULE_LEVEL {
+        if self.shared.state.rule_level() >= RULE_LEVEL {
             return Ok(());
         }
         let message = format!(

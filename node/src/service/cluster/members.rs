@@ -179,12 +179,15 @@ impl ClusterService {
                 format!("node {node} at {}, its address for other nodes: {}", member.peer, reason.message());
             status::status(Reason::MemberAbsent, &message)
         };
-        let response = self
-            .shared
-            .fetch_status_at(node, member, NEWEST_DIGEST, StatusDetail::Full, JOIN_TIMEOUT)
-            .await
-            .map_err(absent)?;
-        let active_level = u32::from(match self.shared.reader()?.rule_level() {
+        let ask =
+            || self.shared.fetch_status_at(node, member, NEWEST_DIGEST, StatusDetail::Full, JOIN_TIMEOUT);
+        let response = match ask().await {
+            // The pool may still have a connection from an earlier time at this address, which has ended.
+            Err(status) if status.code() != tonic::Code::DeadlineExceeded => ask().await,
+            response => response,
+        }
+        .map_err(absent)?;
+        let active_level = u32::from(match self.shared.state.rule_level() {
             // A new ledger begins with the newest rules.
             ledger::level::BEFORE_GENESIS => ledger::level::LATEST,
             level => level,

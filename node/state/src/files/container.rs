@@ -199,7 +199,7 @@ impl BlockWriter {
 /// Reads a container from start to end, and verifies everything.
 pub(crate) struct BlockReader {
     path: PathBuf,
-    file: BufReader<File>,
+    file: BufReader<host::FileReader>,
     hasher: Option<blake3::Hasher>,
     pub(crate) head: Vec<u8>,
     records: u64,
@@ -239,7 +239,7 @@ impl BlockReader {
         layout: Layout,
         hint: String,
     ) -> Result<BlockReader, Fault> {
-        let file = File::open(path).map_err(|e| Fault::io("open file", path, e))?;
+        let file = host::FileReader::open(path, 0).map_err(|e| Fault::io("open file", path, e))?;
         let mut reader = BlockReader {
             path: path.to_path_buf(),
             file: BufReader::with_capacity(READ_BUFFER_BYTES, file),
@@ -341,8 +341,7 @@ impl BlockReader {
     fn read_bytes(&mut self, count: usize) -> Result<Vec<u8>, Fault> {
         // The length may be wrong, so memory is allocated only for bytes that are there.
         let mut bytes = Vec::with_capacity(count.min(BLOCK_BYTES));
-        let read = host::check_readable(&self.path, self.offset..self.offset + count as u64)
-            .and_then(|()| self.file.by_ref().take(count as u64).read_to_end(&mut bytes));
+        let read = self.file.by_ref().take(count as u64).read_to_end(&mut bytes);
         if read.map_err(|e| read_fault(&self.path, e, |what| self.damaged(self.offset, what)))? < count {
             return Err(self.damaged(self.offset, "it ends too early"));
         }

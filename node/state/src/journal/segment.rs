@@ -1,7 +1,6 @@
 //! The segment files of the journal and MARK: their encoding, and how they are read. `journal.rs` shows the layout.
 
 pub(crate) mod backfill;
-mod file;
 mod open;
 pub(crate) mod repair;
 
@@ -11,7 +10,7 @@ use crate::files::container::decompress_block;
 use crate::files::{self, crc_of, strip_checksum, with_checksum};
 use crate::repair::ScrubTarget;
 use backfill::{BackfillFile, Backfills};
-use file::SegmentFile;
+use host::FileReader;
 use host::fault::Fault;
 use ledger::codec;
 use parking_lot::{Mutex, RwLock};
@@ -317,7 +316,7 @@ fn scan(path: &Path, from: u64, until: u64, visit: &mut dyn FnMut(u64)) -> Resul
 }
 
 /// Reads and verifies records, one after the other.
-pub(super) struct RecordReader<R = BufReader<SegmentFile>> {
+pub(super) struct RecordReader<R = BufReader<FileReader>> {
     file: R,
     path: PathBuf,
     /// The offset of the next record.
@@ -364,7 +363,7 @@ pub(super) fn claimed_index(bytes: &[u8]) -> Option<u64> {
 
 impl RecordReader {
     fn open(path: &Path, offset: u64, length: u64) -> Result<RecordReader, Fault> {
-        let file = SegmentFile::open(path, offset).map_err(|e| Fault::io("open journal", path, e))?;
+        let file = FileReader::open(path, offset).map_err(|e| Fault::io("open journal", path, e))?;
         Ok(RecordReader::new(BufReader::with_capacity(BUFFER_BYTES, file), path, offset, length))
     }
 }

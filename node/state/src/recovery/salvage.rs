@@ -16,6 +16,16 @@ pub fn needs_snapshot(fault: &Fault, dir: &Path) -> bool {
     matches!(fault, Fault::Corrupt { place, .. } if is_in(place, "sm") || is_in(place, "snap"))
 }
 
+/// Sets the snapshots with a damaged head aside, if a log that begins after `purged` can replace them. Returns true if there
+/// were any.
+pub fn replace_snapshots_by_log(dir: &Path, purged: u64) -> Result<bool, Fault> {
+    let (intact, damaged) = snapshot::list(&dir.join("snap"), None)?;
+    if damaged.is_empty() || intact.first().map_or(0, |newest| newest.applied.index()) < purged {
+        return Ok(false);
+    }
+    snapshot::set_aside(dir, &damaged).map(|()| true)
+}
+
 /// The snapshots in some data directories whose heads can be read, the newest first. Nothing is changed.
 pub fn find_snapshots(dirs: &[&Path]) -> Result<Vec<Snapshot>, Fault> {
     let mut found = Vec::new();
@@ -52,18 +62,17 @@ pub fn seed_with_intact_parts(dir: &Path) -> Result<(), Fault> {
 /// Makes a collected snapshot the only one. The next start rebuilds the state from it.
 pub fn replace_snapshots_with(collected: &Snapshot) -> Result<(), Fault> {
     let snap = collected.path.with_file_name("");
-    for (_, path) in files::list(&snap)? {
-        if path == collected.path {
-            continue;
-        }
+    let name = snap.join(format!("{}.pages", collected.id));
+    snapshot::remove_folder(&name)?;
+    files::rename(&collected.path, &name)?;
+    for (_, path) in files::list(&snap)?.into_iter().filter(|(_, path)| *path != name) {
         if path.is_dir() {
             snapshot::remove_folder(&path)?;
         } else {
             files::remove(&path)?;
         }
     }
-    files::sync_dir(&snap)?;
-    files::rename(&collected.path, &snap.join(format!("{}.pages", collected.id)))
+    files::sync_dir(&snap)
 }
 
 /// A snapshot in the directory of a stopped node. Its damaged parts are taken from other snapshots.
@@ -96,6 +105,7 @@ impl SalvagedSnapshot {
                 let candidate = SalvagedSnapshot { applied: applied.clone(), path: path.clone(), fallbacks };
                 match candidate.source().and_then(|mut source| source.verify()) {
                     Ok(()) => return Ok(Some(candidate)),
+                    Err(fault) if fault.is_passing() => return Err(fault),
                     Err(fault) => tracing::warn!(%fault, "a snapshot is not whole"),
                 }
             }

@@ -219,6 +219,7 @@ impl StateScrub {
             ScrubTarget::Marks => return self.repair_marks().map(|()| ScrubStep::Done),
             ScrubTarget::Snapshot(_) => match self.open_snapshot() {
                 Ok(cursor) => cursor,
+                Err(fault) if fault.is_passing() => return Err(fault),
                 Err(damage) => return self.replace_snapshot(&damage),
             },
         };
@@ -252,6 +253,7 @@ impl StateScrub {
                 self.damaged = checked.damaged;
                 Ok(self.advance(ScrubCursor::Page { parts, next: checked.next }, checked.bytes))
             }
+            Err(fault) if fault.is_passing() => Err(fault),
             // The checkpoint has the damaged page, too, so a new snapshot would not help.
             Err(damage) if is_snapshot && latest.check_page(name, Some(&latest)).is_err() => Err(damage),
             Err(damage) if is_snapshot => self.replace_snapshot(&damage),
@@ -301,11 +303,11 @@ impl StateScrub {
             let damage = Fault::corrupt(inner.dir.join("sm/CURRENT").display(), what, "");
             self.state.record_repair(&damage, "written again");
         }
-        if let Err(damage) = segment::read_mark(&inner.journal.files().dir) {
+        if let Some(damage) = files::damage_of(segment::read_mark(&inner.journal.files().dir))? {
             inner.journal.sync(writing.manifest.applied.index())?;
             self.state.record_repair(&damage, "written again");
         }
-        if let Err(damage) = writing.store.keys.check_list(&writing.manifest) {
+        if let Some(damage) = files::damage_of(writing.store.keys.check_list(&writing.manifest))? {
             writing.store.keys.commit(&writing.manifest)?;
             self.state.record_repair(&damage, "written again");
         }

@@ -121,6 +121,7 @@ impl Inner {
         self.journal.mark_missing(applied.index())?;
         let mut memory = self.memory.write();
         *memory = Memory { ledger, applied: applied.clone() };
+        self.rule_level.store(memory.ledger.rule_level(), Ordering::Release);
         self.applied.lock().clone_from(&applied);
         drop(memory);
         *self.store.write() = store.clone();

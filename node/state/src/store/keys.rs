@@ -136,6 +136,7 @@ impl KeyStore {
                 self.is_complete.store(true, Ordering::Release);
                 Ok(true)
             }
+            Err(fault) if fault.is_passing() => Err(fault),
             Err(reason) => {
                 *self.runs.write() = Runs::default();
                 self.merges.lock().clear();

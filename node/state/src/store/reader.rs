@@ -113,7 +113,8 @@ impl CheckpointReader {
         }
 
         let blocks = Blocks { on_miss, ..in_memory };
-        let mut fetched = read_in_parallel(&missing, move |request| read(request, &blocks)).into_iter();
+        let fetch = || read_in_parallel(&missing, move |request| read(request, &blocks));
+        let mut fetched = if missing.is_empty() { Vec::new() } else { host::may_hang(fetch) }.into_iter();
         let mut next = || self.or_unwind(fetched.next().expect("each missing request was read"));
         found.into_iter().map(|found| found.unwrap_or_else(&mut next)).collect()
     }

@@ -101,9 +101,10 @@ impl FaultInjector {
                 let is_inbound = fault == LastingFault::Uncallable;
                 let outbound = others.map(|other| Link { from: node, to: other });
                 let blocked = outbound.map(|link| if is_inbound { link.reversed() } else { link });
-                self.net.set_blocked_calls(blocked.collect());
+                let blocked: BTreeSet<Link> = blocked.collect();
+                self.net.block_calls(&blocked);
                 work.await;
-                self.net.set_blocked_calls(BTreeSet::new());
+                self.net.unblock_calls(&blocked);
             }
             LastingFault::Overload => {
                 let callers = (0..BULK_CALLERS).map(|_| self.send_bulk(clients, SmallRng::from_rng(rng)));

@@ -40,12 +40,14 @@ impl SimNode {
         self.disk_id += 1;
     }
 
-    /// Returns true if the node runs, is not leaving, and has no damage that could still stop it or
-    /// keep it from voting.
+    /// Returns true if the node runs, and is [intact](Self::is_intact).
     pub fn is_healthy(&self) -> bool {
-        self.node.is_some()
-            && !(self.lost || self.leaving || self.lost_data || self.damaged)
-            && self.flips.is_empty()
+        self.node.is_some() && self.is_intact()
+    }
+
+    /// Returns true if the node is not leaving, and has no damage that could still stop it or keep it from voting.
+    pub fn is_intact(&self) -> bool {
+        !(self.lost || self.leaving || self.lost_data || self.damaged) && self.flips.is_empty()
     }
 
     /// Returns true if its log has a flipped bit now.
@@ -90,6 +92,8 @@ pub fn read_state<T>(state: &State, read: impl FnOnce(&Reader<'_>) -> T) -> Resu
 struct Damage<'a> {
     /// True if a sync has failed because the disk was full.
     was_full: bool,
+    /// True if a call has failed in a blink of the disk.
+    has_blinked: bool,
     /// The flipped bits at the last start. Each explains corruption in its own folder only.
     flips: &'a [FlippedBit],
     /// True if the disk was lost or replaced by an older copy.
@@ -98,7 +102,7 @@ struct Damage<'a> {
 
 /// Returns true if the damage to its disk explains that a node stops or does not start.
 fn is_explained(fault: &Fault, damage: Damage<'_>) -> bool {
-    let Damage { was_full, flips, lost_data } = damage;
+    let Damage { was_full, has_blinked, flips, lost_data } = damage;
     let message = fault.to_string();
     let is_out_of_space = message.contains("no storage space") || message.contains("StorageFull");
     let damaged = |place: &str| {
@@ -111,7 +115,7 @@ fn is_explained(fault: &Fault, damage: Damage<'_>) -> bool {
         Fault::Corrupt { place, .. } => damaged(place),
         // A flipped bit can cut off the end of the log.
         Fault::WrongDirectory { .. } => lost_data || damaged("log"),
-        _ => was_full && is_out_of_space,
+        _ => was_full && is_out_of_space || has_blinked && message.contains("Input/output error"),
     }
 }
 
@@ -120,8 +124,10 @@ impl SimNodes {
     pub fn check_fault(&self, id: NodeId, machine: &Machine, fault: &Fault, what: &str) {
         let message = self.strip_folder(&fault.to_string());
         let was_full = machine.was_full();
+        let has_blinked = machine.has_blinked();
         self.with_node(id, |sim_node| {
-            let damage = Damage { was_full, flips: &sim_node.flips, lost_data: sim_node.lost_data };
+            let damage =
+                Damage { was_full, has_blinked, flips: &sim_node.flips, lost_data: sim_node.lost_data };
             if !is_explained(fault, damage) {
                 sim_node.unexplained.push(format!("node {id} {what} without damage to its disk: {message}"));
             }

@@ -16,7 +16,7 @@ use tokio::time::{Instant, sleep};
 
 /// The maximum time for a payment. It includes the time in which the cluster notices the fault, and
 /// changes its leader.
-const LIVENESS_BOUND: Duration = Duration::from_secs(15);
+pub(super) const LIVENESS_BOUND: Duration = Duration::from_secs(15);
 /// The timeout of one attempt at one node, as in the SDK.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(4);
 /// The pause before each attempt.
@@ -32,6 +32,9 @@ pub struct Liveness {
     pub payments: u64,
     /// The time of the slowest one.
     pub slowest: Duration,
+    /// Under a faulty minority: the number of voters, and of the faulty ones that have led.
+    pub voters: usize,
+    pub faulty_leaders: u64,
 }
 
 impl Simulation {
