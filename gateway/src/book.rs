@@ -4,7 +4,8 @@
 use crate::clock;
 use crate::error::GatewayError;
 use crate::fields::Fields;
-use crate::ledger::{LedgerClient, fen, has_confirmed_cancellation, is_outstanding, is_recovered};
+use crate::ledger::LedgerClient;
+use crate::payment::{fen, has_confirmed_cancellation, is_returned};
 use client::v1::{Payment, ReconcileRow};
 use futures::{Stream, StreamExt, TryStreamExt, future, stream};
 use std::collections::BTreeMap;
@@ -110,8 +111,7 @@ impl Cancellations {
 /// refund the payment. An agency's recovery cancels no settlement.
 pub fn is_settlement_cancelled(payment: &Payment) -> bool {
     let is_unanswered = payment.cancellations.iter().any(|cancellation| cancellation.unanswered > 0);
-    has_confirmed_cancellation(payment)
-        || !(is_outstanding(payment) || is_unanswered || is_recovered(payment))
+    has_confirmed_cancellation(payment) || is_returned(payment) && !is_unanswered
 }
 
 /// Returns the rows for the days between two fields of `data`, and for the ledger's own kinds that `data` names.

@@ -1,8 +1,11 @@
 //! Times of the national interface, which are those of China.
 
+use jiff::Timestamp;
+use jiff::civil::DateTime;
+use jiff::tz::{self, Offset};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
-use time::{Date, Month, OffsetDateTime, PrimitiveDateTime, Time, UtcOffset};
 
+const CHINA: Offset = tz::offset(8);
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 /// The length of a time in digits, down to the seconds: "20261123101530".
 pub const TIME_DIGITS: usize = 14;
@@ -17,26 +20,23 @@ pub fn seconds(time: SystemTime) -> u64 {
     time.duration_since(UNIX_EPOCH).unwrap_or_default().as_secs()
 }
 
-fn in_china(time: SystemTime) -> OffsetDateTime {
-    OffsetDateTime::from(time).to_offset(UtcOffset::from_hms(8, 0, 0).expect("UTC+8 is a valid offset"))
+fn in_china(time: SystemTime, format: &str) -> String {
+    CHINA.to_datetime(Timestamp::try_from(time).unwrap_or(Timestamp::MAX)).strftime(format).to_string()
 }
 
 /// A date and a time: "2026-11-23 10:15:30".
 pub fn date_time(time: SystemTime) -> String {
-    let at = in_china(time);
-    format!("{} {:02}:{:02}:{:02}", date(time), at.hour(), at.minute(), at.second())
+    in_china(time, "%F %T")
 }
 
 /// A date: "2026-11-23".
 pub fn date(time: SystemTime) -> String {
-    let at = in_china(time);
-    format!("{:04}-{:02}-{:02}", at.year(), u8::from(at.month()), at.day())
+    in_china(time, "%F")
 }
 
 /// A time in 17 digits, with milliseconds: "20261123101530293".
 pub fn digits(time: SystemTime) -> String {
-    let text = date_time(time).replace(['-', ' ', ':'], "");
-    format!("{text}{:03}", in_china(time).millisecond())
+    in_china(time, "%Y%m%d%H%M%S%3f")
 }
 
 /// Reads a time in 14 digits, or in 12 without the century.
@@ -45,17 +45,8 @@ pub fn from_digits(text: &str) -> Option<SystemTime> {
     if text.len() != TIME_DIGITS || !text.bytes().all(|byte| byte.is_ascii_digit()) {
         return None;
     }
-    let part = |from: usize, to: usize| text[from..to].parse::<u16>().ok();
-    let two_digits = |from: usize| part(from, from + 2).and_then(|number| u8::try_from(number).ok());
-    let date = Date::from_calendar_date(
-        i32::from(part(0, 4)?),
-        Month::try_from(two_digits(4)?).ok()?,
-        two_digits(6)?,
-    )
-    .ok()?;
-    let time = Time::from_hms(two_digits(8)?, two_digits(10)?, two_digits(12)?).ok()?;
-    let at = PrimitiveDateTime::new(date, time).assume_offset(UtcOffset::from_hms(8, 0, 0).ok()?);
-    u64::try_from(at.unix_timestamp()).ok().map(|seconds| UNIX_EPOCH + Duration::from_secs(seconds))
+    let time = CHINA.to_timestamp(DateTime::strptime("%Y%m%d%H%M%S", text).ok()?).ok()?;
+    SystemTime::try_from(time).ok().filter(|time| *time >= UNIX_EPOCH)
 }
 
 /// Reads the date of a time in this century, with or without separators between its digits.

@@ -4,10 +4,9 @@ use crate::error::{GatewayError, into_receipt, is_unknown_query};
 use crate::ids::{self, MessageHash};
 use crate::lost_days::{LostDays, is_recent};
 use crate::message::{MoneyTransaction, SETTLEMENTS};
+use crate::payment::{Parts, fen, is_cancelled, is_outstanding, is_recovered, is_returned};
 use crate::{clock, trace};
-use client::v1::{
-    Original, Payment, ReconcileRow, ReportLostBill, ReviseBill, Settle, Settled, TrackCancellation,
-};
+use client::v1::{Original, Payment, ReconcileRow, ReportLostBill, ReviseBill, Settle, TrackCancellation};
 use client::{Call, Caller, Client, Outcome, Payee, Reason, Receipt, RequestId, Side, Yuan};
 use std::sync::Arc;
 use std::time::Duration;
@@ -41,90 +40,9 @@ pub struct Share {
     pub booked_on: Option<String>,
 }
 
-/// The parts of a payment, in fen.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Parts {
-    /// `acct_pay`.
-    pub own: i64,
-    /// `acct_mulaid_pay`.
-    pub aid: i64,
-    /// `psn_cash_pay`.
-    pub cash: i64,
-    /// The reason for which the first relative was skipped. Unspecified if nobody was.
-    pub skip_reason: Reason,
-}
-
-impl Parts {
-    /// Explains to the patient why a relative has not paid, if cash is left to pay.
-    pub fn notice(&self) -> Option<String> {
-        let reason = self.skip_reason;
-        if reason == Reason::Unspecified || self.cash <= 0 {
-            return None;
-        }
-        Some(format!("有亲属未代付：{}[{}]", client::explain(reason).zh, reason as i32))
-    }
-}
-
-/// An amount of the ledger in fen.
-pub fn fen(amount: &str) -> i64 {
-    amount.parse::<Yuan>().map_or(0, |amount| amount.fen().cast_signed())
-}
-
-/// True if a payment is not wholly refunded.
-pub fn is_outstanding(payment: &Payment) -> bool {
-    fen(&payment.refunded) < fen(&payment.amount)
-}
-
-/// Refuses to undo a settlement whose aid was all recovered. The ledger would have no row on that day, so the hospital's sums
-/// and its claim would keep the aid.
-pub fn ensure_aid_is_left(payment: &Payment) -> Result<(), GatewayError> {
-    let is_cancelled = payment.cancellations.iter().any(|known| known.confirmed || known.unanswered > 0);
-    if is_recovered(payment) && !is_outstanding(payment) && !is_cancelled {
-        let text = "该结算的共济支付已被经办机构全部追回，不能撤销。请联系经办机构".to_owned();
-        return Err(GatewayError::Refused { reason: Reason::BillRecovered, text });
-    }
-    Ok(())
-}
-
-/// True if the agency has taken back any part of a payment.
-pub fn is_recovered(payment: &Payment) -> bool {
-    payment.refunds.iter().any(|refund| refund.file.is_some() && !refund.undone)
-}
-
-/// True if a platform has confirmed a cancellation of a payment, which is not reversed.
-pub fn has_confirmed_cancellation(payment: &Payment) -> bool {
-    payment.cancellations.iter().any(|cancellation| cancellation.confirmed)
-}
-
-/// True if a platform has cancelled the settlement of a payment, or may have.
-fn is_cancelled(payment: &Payment) -> bool {
-    !payment.reversed
-        && payment
-            .cancellations
-            .iter()
-            .any(|cancellation| cancellation.confirmed || cancellation.unanswered > 0)
-}
-
 /// True if the nodes do not support a transaction, because their rules are older than it.
 fn is_unsupported(result: &Result<Outcome, client::Error>) -> bool {
     matches!(result, Err(client::Error::Malformed { field, .. }) if field.rsplit('.').next() == Some("call"))
-}
-
-impl From<&Settled> for Parts {
-    fn from(settled: &Settled) -> Parts {
-        let aid = settled.legs.iter().map(|leg| fen(&leg.amount)).sum();
-        let skip_reason = settled.skipped.first().map(|skipped| skipped.reason()).unwrap_or_default();
-        Parts { own: fen(&settled.own), aid, cash: fen(&settled.cash), skip_reason }
-    }
-}
-
-impl From<&Payment> for Parts {
-    fn from(payment: &Payment) -> Parts {
-        let aid = payment.legs.iter().map(|leg| fen(&leg.amount)).sum();
-        let own = payment.own.as_ref().map_or(0, |own| fen(&own.amount));
-        let skip_reason = payment.skipped.first().map(|skipped| skipped.reason()).unwrap_or_default();
-        Parts { own, aid, cash: fen(&payment.cash), skip_reason }
-    }
 }
 
 impl Share {
@@ -326,7 +244,7 @@ impl LedgerClient {
         };
         let mut found = self.find(&reference).await?.into_iter();
         found
-            .find(|payment| (is_outstanding(payment) || is_cancelled(payment)) && share.is_paid_by(payment))
+            .find(|payment| (!is_returned(payment) || is_cancelled(payment)) && share.is_paid_by(payment))
             .ok_or(refusal)
     }
 
@@ -485,12 +403,16 @@ impl LedgerClient {
         if is_unsupported(&result) { Ok(None) } else { into_receipt(result).map(Some) }
     }
 
-    /// Records that a bill without a payment has no aid. Rules older than level 8 cannot.
-    pub async fn void_bill(&self, bill: String) -> Result<(), GatewayError> {
+    /// The transaction that says that a bill without a payment has no aid.
+    pub fn void_revision(bill: String) -> ReviseBill {
         // The ledger stores a bill's patient only with a payment.
         let beneficiary = "00000000-0000-4000-8000-000000000000".to_owned();
-        let zero = ReviseBill { bill, revision: 1, beneficiary, amount: "0.00".into(), ..Default::default() };
-        let result = self.client.call(zero).send().await;
+        ReviseBill { bill, revision: 1, beneficiary, amount: "0.00".into(), ..Default::default() }
+    }
+
+    /// Records that. Rules older than level 8 cannot.
+    pub async fn void_bill(&self, bill: String) -> Result<(), GatewayError> {
+        let result = self.client.call(LedgerClient::void_revision(bill)).send().await;
         if is_unsupported(&result) { Ok(()) } else { into_receipt(result).map(drop) }
     }
 
@@ -599,7 +521,8 @@ impl LedgerClient {
         for payment in paid.iter().filter(|payment| !payment.reversed) {
             self.ensure_not_recovered(payment).await?;
         }
-        paid.retain(is_outstanding);
+        // A recovered payment may have nothing left, but the sums count it until it is reversed.
+        paid.retain(|payment| is_outstanding(payment) || is_recovered(payment) && !payment.reversed);
         match &paid[..] {
             [] => Ok(()),
             [payment] if payment.institution == self.institution => self.reverse_payment(payment).await,
@@ -612,9 +535,8 @@ impl LedgerClient {
         }
     }
 
-    /// Fails if a recovery makes a settlement stand: one of all its aid, or below rule level 9 any.
+    /// Fails if a recovery makes a settlement stand, as it does below rule level 9.
     async fn ensure_not_recovered(&self, payment: &Payment) -> Result<(), GatewayError> {
-        ensure_aid_is_left(payment)?;
         if fen(&payment.refunded) == 0 {
             return Ok(());
         }

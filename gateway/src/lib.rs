@@ -40,6 +40,7 @@ mod members;
 mod message;
 mod monitor;
 mod patient_locks;
+mod payment;
 mod person;
 mod redirect;
 pub mod reentry;

@@ -24,7 +24,9 @@ pub struct LostDays {
 impl LostDays {
     /// Asks the ledger. Returns none if it was never restored.
     pub async fn ask(client: &Client, institution: &str) -> Result<Option<LostDays>, GatewayError> {
-        let restore = match client.restore().await {
+        let restore = match client.restore_for(institution).await {
+            // No institution has such a code.
+            Err(client::Error::Malformed { .. }) => return Ok(None),
             Err(error) if is_unknown_query(&error) => return LostDays::ask_older(client, institution).await,
             read => read?.value,
         };

@@ -5,11 +5,14 @@
 //! The ledger is told of each listed bill whose aid it lacks, so that gateways go on holding its cancellation.
 
 mod doubt;
+mod files;
 
 pub use doubt::Doubt;
+pub use files::{has_file, missing_files, note_file, omitted_bill};
 
 use crate::error::{GatewayError, is_unknown_query};
-use crate::ledger::{LedgerClient, Share, fen};
+use crate::ledger::{LedgerClient, Share};
+use crate::payment::fen;
 use crate::{book, ids, lost_days};
 use client::v1::{CancellationStep as Step, Payment, Restore, TrackCancellation};
 use client::{Client, Reason, RequestId, Yuan};
@@ -241,7 +244,7 @@ fn in_order_of_entry(rows: &[TillRow]) -> Vec<&TillRow> {
 
 /// Enters the rows with aid that the ledger lacks. They must be in the order of time. A dry run only lists the differences.
 ///
-/// The ledger knows only its last restore. `lost_after` is the time after which an earlier one has lost payments.
+/// `lost_after` is the time of a loss that the ledger no longer names.
 ///
 /// # Errors
 /// The ledger has not answered, or does not take a row from this certificate.

@@ -292,10 +292,10 @@ impl Server {
         }
     }
 
-    /// The page for monitoring at an address, if there is one. `/healthz` is the older name of `/livez`.
+    /// The page for monitoring at an address, if there is one.
     async fn page(&self, address: &Uri, metrics: MetricsAccess) -> Option<Response> {
         match address.path() {
-            "/livez" | "/healthz" => Some("ok\n".into_response()),
+            "/livez" => Some("ok\n".into_response()),
             "/readyz" => Some(self.readiness(address.query() != Some("exclude=ledger")).await),
             "/metrics" if metrics == MetricsAccess::Shown => {
                 Some(([(header::CONTENT_TYPE, OPEN_METRICS)], self.metrics().await).into_response())
@@ -373,10 +373,8 @@ mod tests {
     #[tokio::test]
     async fn a_gateway_without_its_ledger_is_alive() {
         let (server, _port) = server().await;
-        for path in ["/livez", "/healthz"] {
-            let page = server.page(&Uri::from_static(path), MetricsAccess::Hidden).await.expect(path);
-            assert_eq!(page.status(), StatusCode::OK);
-        }
+        let page = server.page(&Uri::from_static("/livez"), MetricsAccess::Hidden).await.expect("a page");
+        assert_eq!(page.status(), StatusCode::OK);
     }
 
     #[tokio::test(start_paused = true)]

@@ -8,10 +8,9 @@ use identity::PersonKey;
 use runtime::CliError;
 use runtime::log::LogSettings;
 use runtime::monitor::MonitorSettings;
-use runtime::settings::{SettingsFile, given_twice, value};
+use runtime::settings::{SettingsFile, value};
 use serde::Deserialize;
 use std::collections::BTreeMap;
-use std::fs;
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 
@@ -44,8 +43,6 @@ pub struct Settings {
     /// The limit of a request's size in bytes. Files with the payments of a month are the largest requests.
     #[serde(deserialize_with = "value::deserialize_size")]
     pub max_request_size: Option<u64>,
-    /// The older spelling of `max_request_size`, in MiB.
-    pub max_request_mib: Option<u32>,
     /// The limit of requests in progress.
     pub max_requests: u32,
     /// The limit of connections of hospitals.
@@ -56,8 +53,6 @@ pub struct Settings {
     pub institution: BTreeMap<String, InstitutionSettings>,
     /// The section `[monitor]`. Without its port, the one for hospitals shows the metrics.
     pub monitor: MonitorSettings,
-    /// The older spelling of `monitor.listen`.
-    pub monitor_listen: Option<SocketAddr>,
     /// The section `[log]`.
     pub log: LogSettings,
 }
@@ -75,13 +70,11 @@ impl Default for Settings {
             hold_cancellations: Vec::new(),
             already_cancelled: Vec::new(),
             max_request_size: None,
-            max_request_mib: None,
             max_requests: 2_000,
             max_connections: 20_000,
             person_key_file: None,
             institution: BTreeMap::new(),
             monitor: MonitorSettings::default(),
-            monitor_listen: None,
             log: LogSettings::default(),
         }
     }
@@ -149,12 +142,11 @@ impl Settings {
 
     /// The address of the port for monitoring, if there is one.
     pub fn monitor_address(&self) -> Option<SocketAddr> {
-        self.monitor.listen.or(self.monitor_listen)
+        self.monitor.listen
     }
 
     pub(crate) fn max_request_bytes(&self) -> u64 {
-        let older = self.max_request_mib.map(|mib| u64::from(mib) * MIB);
-        self.max_request_size.or(older).unwrap_or(DEFAULT_MAX_REQUEST_BYTES)
+        self.max_request_size.unwrap_or(DEFAULT_MAX_REQUEST_BYTES)
     }
 
     /// Checks that the settings fit each other.
@@ -171,12 +163,6 @@ impl Settings {
         }
         if self.already_cancelled.iter().any(|phrase| phrase.trim().is_empty()) {
             return Err(invalid(tr!("already_cancelled has an empty text, which every refusal contains")));
-        }
-        if self.monitor.listen.is_some() && self.monitor_listen.is_some() {
-            return Err(given_twice("monitor.listen", "monitor_listen"));
-        }
-        if self.max_request_size.is_some() && self.max_request_mib.is_some() {
-            return Err(given_twice("max_request_size", "max_request_mib"));
         }
         match self.limits().into_iter().find(|(_, limit)| *limit == 0) {
             Some((name, _)) => Err(invalid(tr!("{} must be at least 1", name))),
@@ -228,11 +214,10 @@ impl Settings {
         }
     }
 
-    /// The limits with the names under which they are set.
+    /// The limits with their names.
     fn limits(&self) -> [(&'static str, u64); 3] {
-        let size_name = if self.max_request_mib.is_some() { "max_request_mib" } else { "max_request_size" };
         [
-            (size_name, self.max_request_bytes()),
+            ("max_request_size", self.max_request_bytes()),
             ("max_requests", self.max_requests.into()),
             ("max_connections", self.max_connections.into()),
         ]
@@ -325,13 +310,12 @@ pub(crate) fn invalid(what: String) -> CliError {
 
 /// Reads a file that the settings name.
 fn read_file(path: &Path) -> Result<String, CliError> {
-    fs::read_to_string(path).map_err(|error| invalid(tr!("cannot read {}", path.display())).because(error))
+    runtime::text::read_unicode(path)
+        .map_err(|error| invalid(tr!("cannot read {}", path.display())).because(error))
 }
 
 fn read_secret(path: &Path) -> Result<String, CliError> {
-    let text = read_file(path)?;
-    // Windows saves texts with a byte order mark, which is no part of the secret.
-    match text.trim_start_matches('\u{feff}').trim() {
+    match read_file(path)?.trim() {
         "" => Err(invalid(tr!("{} is empty", path.display()))),
         text => Ok(text.to_owned()),
     }
@@ -340,6 +324,7 @@ fn read_secret(path: &Path) -> Result<String, CliError> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::fs;
 
     #[test]
     fn the_example_on_the_page_is_right() {
@@ -372,10 +357,7 @@ mod tests {
             ("hold_cancellations = ['S1', '*']", "remove \"*\""),
             ("already_cancelled = [' ']", "empty text"),
             ("max_requests = 0", "max_requests must be"),
-            ("max_request_mib = 0", "max_request_mib must be"),
             ("max_request_size = '0B'", "max_request_size must be"),
-            ("max_request_mib = 1\nmax_request_size = '1MiB'", "remove max_request_mib"),
-            ("monitor_listen = '127.0.0.1:1'\nmonitor.listen = '127.0.0.1:1'", "remove monitor_listen"),
         ] {
             let found = Settings::parse(text).expect("settings").check().expect_err(text).to_string();
             assert!(found.contains(error), "{text}: {found}");
@@ -399,15 +381,12 @@ mod tests {
     }
 
     #[test]
-    fn older_spellings_mean_the_same() {
-        let older = Settings::parse("max_request_mib = 2\nmonitor_listen = '127.0.0.1:1'").expect("settings");
-        let newer = Settings::parse("max_request_size = '2MiB'\n[monitor]\nlisten = '127.0.0.1:1'")
+    fn only_some_changes_need_a_restart() {
+        let older = Settings::parse("max_request_size = '2MiB'\n[monitor]\nlisten = '127.0.0.1:1'")
             .expect("settings");
-        for settings in [&older, &newer] {
-            assert_eq!(settings.max_request_bytes(), 2 << 20);
-            assert_eq!(settings.monitor_address(), "127.0.0.1:1".parse().ok());
-        }
-        assert_eq!(older.needs_restart(&newer), None);
+        assert_eq!(older.max_request_bytes(), 2 << 20);
+        assert_eq!(older.monitor_address(), "127.0.0.1:1".parse().ok());
+        assert_eq!(older.needs_restart(&older), None);
         let verbose = Settings::parse("log.level = 'debug'").expect("settings");
         assert_eq!(Settings::default().needs_restart(&verbose), Some("[log]"));
     }

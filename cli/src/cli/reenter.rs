@@ -1,21 +1,25 @@
 //! `gongji reenter`: enters the payments and cancellations again that a restored ledger has lost.
 
-use super::export::line::format_stamp;
+mod checks;
+
 use super::{backup, family_aid};
 use crate::cli_error::{CliError, Exit};
 use crate::person_key::read_key;
 use crate::remote::connect::{Nodes, connect};
 use crate::show::{self, Output};
+use checks::{check_age, check_flags, check_kept_bills, check_key, never_restored, reported_too_early};
 use client::trust::Purpose;
-use client::v1::Restore;
 use client::{Caller, Client, Reason, Yuan};
-use gateway::reentry::{Difference, Doubt, Hold, Interruption, Report, TillRow, last_restore, reenter};
+use gateway::reentry::{
+    Difference, Doubt, Hold, Interruption, Report, TillRow, has_file, last_restore, note_file, omitted_bill,
+    reenter,
+};
 use gateway::{IdentityDocument, KeyStatus, OddNumbers, PersonKey, check, ids};
 use ledger::Stamp;
 use serde_json::json;
-use spreadsheet::text::parse_day;
+use spreadsheet::text::{self, BEIJING, parse_day};
 use spreadsheet::{TableInput, TableReader, read_file, yuan};
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::path::PathBuf;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -66,9 +70,9 @@ fn lost_after(text: &str) -> Result<SystemTime, String> {
 
 pub async fn run(args: ReenterArgs) -> Result<Exit, CliError> {
     let key = read_key(&args.person_key)?;
-    let TillFile { rows, exported_at } =
+    let TillFile { rows, institutions, exported_at } =
         read_file(&args.file, |file| read_rows(file, &key, args.no_family_aid))?;
-    let province = rows.first().and_then(|row| ids::province(&row.institution)).unwrap_or("NN").to_owned();
+    let province = institutions.first().and_then(|code| ids::province(code)).unwrap_or("NN").to_owned();
     connect(&args.nodes, Purpose::Read).await?;
     let client = args.nodes.client()?;
     let key_status = check_key(&client, &key).await?;
@@ -77,16 +81,24 @@ pub async fn run(args: ReenterArgs) -> Result<Exit, CliError> {
     let restore = last_restore(&client).await.map_err(explain)?;
     let is_catching_up = restore.as_ref().is_some_and(|restore| restore.catching_up.contains(&province));
     let has_reported = can_report && restore.is_some() && !is_catching_up;
-    let institution = rows.first().map(|row| row.institution.clone());
-    if let Some((institution, exported_at)) = institution.as_ref().zip(exported_at)
+    if let Some((institution, exported_at)) = institutions.first().zip(exported_at)
         && restore.is_some()
         && let Some(restore) = client.restore_for(institution).await?.value
     {
         check_age(&restore, exported_at)?;
     }
     if !args.dry_run {
+        if restore.is_none() {
+            return Err(never_restored());
+        }
+        if can_report && is_catching_up {
+            check_flags(&client, &rows).await?;
+        }
         let comparison = reenter(&client, rows.clone(), args.lost_after, true).await.map_err(explain)?;
         check_kept_bills(&comparison, args.no_family_aid)?;
+        if can_report && is_catching_up {
+            check_whole(&client, &institutions, &rows).await?;
+        }
         if has_reported && comparison.differences.iter().any(|bill| bill.is_unguarded && bill.doubt.is_none())
         {
             return Err(reported_too_early(&province));
@@ -94,9 +106,15 @@ pub async fn run(args: ReenterArgs) -> Result<Exit, CliError> {
     }
     let count = rows.len();
     let report = reenter(&client, rows, args.lost_after, args.dry_run).await.map_err(explain)?;
-    if let Some(institution) = institution.filter(|_| can_report && is_catching_up && !args.dry_run) {
+    if can_report && is_catching_up && !args.dry_run {
         // This lets the province report. The note of a hospital whose registration was lost is refused, and its bills are listed.
-        _ = client.acting_as(Caller::institution(institution)).report_caught_up(&province).send().await?;
+        let is_in_doubt = |code: &&String| {
+            report.differences.iter().any(|bill| bill.institution == **code && bill.doubt.is_some())
+        };
+        for institution in institutions.iter().filter(|code| !is_in_doubt(code)) {
+            note_file(&client, institution).await?;
+            _ = client.acting_as(Caller::institution(institution)).report_caught_up(&province).send().await?;
+        }
     }
     match args.output {
         Output::Json => print_json(&report),
@@ -105,69 +123,26 @@ pub async fn run(args: ReenterArgs) -> Result<Exit, CliError> {
     Ok(if report.differences.is_empty() { Exit::Done } else { Exit::Differs })
 }
 
-/// Tills may cancel lost bills until a restore, and between a province's report and its withdrawal. At other times, the
-/// gateways hold these cancellations.
-fn check_age(restore: &Restore, exported_at: Stamp) -> Result<(), CliError> {
-    let [restored_at, withdrawn_at] = [restore.restored_at, restore.withdrawn_at]
-        .map(|time| time.map(|time| Stamp(time.seconds.unsigned_abs() * 1_000)));
-    // The machine that has restored the ledger may have had a clock that was ahead.
-    let held_from = restored_at.filter(|time| *time <= node::host::clock::now()).max(withdrawn_at);
-    let Some(held_from) = held_from.filter(|held_from| exported_at < *held_from) else { return Ok(()) };
-    let message = tr!(
-        "the file is older than the restore, or the withdrawn report, of {time}; nothing was entered",
-        format_stamp(held_from)
-    );
-    Err(CliError::new(Exit::Differs, message)
-        .because(tr!("it may lack cancellations, and would charge the donors for cancelled bills"))
-        .next(tr!("ask the hospital for a new file")))
-}
-
-fn reported_too_early(province: &str) -> CliError {
-    CliError::new(
-        Exit::Differs,
-        tr!("province {province} has reported too early that it has caught up; nothing was entered", province),
-    )
-    .because(tr!("since then, tills may have cancelled lost bills in cash"))
-    .next(tr!(
-        "with the province's certificate: gongji send report-caught-up --province {province} --withdrawn; then ask the hospitals for new files",
-        province
-    ))
-}
-
-/// The bills that the ledger has kept may show a fault of the whole file, which its lost bills would hide.
-fn check_kept_bills(comparison: &Report, no_family_aid: bool) -> Result<(), CliError> {
-    for bill in &comparison.differences {
-        let setl_id = &bill.setl_id;
-        let has_lost_zeros =
-            |(_, paid): &(String, String)| paid != setl_id && paid.trim_start_matches('0') == setl_id;
-        if bill.paid_as.as_ref().is_some_and(has_lost_zeros) {
-            let message =
-                tr!("the number {setl_id} has lost its leading zeros; nothing was entered", setl_id);
+/// Refuses a hospital's first file if it lacks a bill that it must have. Later files may have single rows.
+async fn check_whole(
+    client: &Client,
+    institutions: &BTreeSet<String>,
+    rows: &[TillRow],
+) -> Result<(), CliError> {
+    let mut by_institution: HashMap<&str, Vec<&TillRow>> = HashMap::new();
+    rows.iter().for_each(|row| by_institution.entry(&row.institution).or_default().push(row));
+    for institution in institutions {
+        let rows = by_institution.remove(institution.as_str()).unwrap_or_default();
+        if !has_file(client, institution).await?
+            && let Some(bill) = omitted_bill(client, institution, &rows).await?
+        {
+            let message = tr!("the file is not whole; nothing was entered");
             return Err(CliError::new(Exit::Differs, message)
-                .next(tr!("export the file again, with setl_id as text")));
-        }
-        if no_family_aid && bill.doubt == Some(Doubt::RowsDiffer) && (1..bill.till).contains(&bill.ledger) {
-            let message = tr!(
-                "the till has more aid on {setl_id} than the ledger has paid; nothing was entered",
-                setl_id
-            );
-            return Err(CliError::new(Exit::Differs, message)
-                .next(tr!("add the column family_aid_pay, and leave out --no-family-aid")));
+                .because(tr!("it lacks the settlement {bill} of {institution}, from just before the loss", bill, institution))
+                .next(tr!("export all rows since ten minutes before the loss. If the till has no such settlement, let it reverse that message")));
         }
     }
     Ok(())
-}
-
-/// With another key, the ledger knows no patient, and each lost bill would be claimed from its patient.
-async fn check_key(client: &Client, key: &PersonKey) -> Result<KeyStatus, CliError> {
-    match KeyStatus::ask(client, key).await? {
-        status @ (KeyStatus::Recorded | KeyStatus::NotRequired) => Ok(status),
-        KeyStatus::Foreign => Err(check::foreign_key()),
-        KeyStatus::NoneRecorded => {
-            Err(CliError::new(Exit::Differs, tr!("the ledger has no fingerprint to check this key with"))
-                .next(tr!("the national agency runs: gongji scheme key FILE")))
-        }
-    }
 }
 
 fn explain(interruption: Interruption) -> CliError {
@@ -203,6 +178,8 @@ fn explain(interruption: Interruption) -> CliError {
 #[derive(Debug)]
 struct TillFile {
     rows: Vec<TillRow>,
+    /// The hospitals whose file it is. One without aid has a row of 0.
+    institutions: BTreeSet<String>,
     /// The time at which the oldest of them was exported.
     exported_at: Option<Stamp>,
 }
@@ -215,6 +192,7 @@ fn read_rows(file: impl TableInput, key: &PersonKey, no_family_aid: bool) -> Res
         ));
     }
     let mut rows = Vec::new();
+    let mut institutions = BTreeSet::new();
     let mut export_times = Vec::new();
     let mut cancelled_without_aid = HashSet::new();
     while reader.advance_past_totals("setl_id")? {
@@ -225,11 +203,21 @@ fn read_rows(file: impl TableInput, key: &PersonKey, no_family_aid: bool) -> Res
         if family_aid::aid_of_ledger(&reader)? != 0 {
             let expected = tr!("time such as 2026-10-03 09:15:00");
             let (day, time) = reader.read("setl_time", &expected, parse_time)?;
-            export_times.push(reader.read("exported_at", &expected, parse_stamp)?);
+            export_times.push(reader.read("exported_at", &expected, backup::parse_time)?);
             rows.push(read_row(&reader, key, day, time)?);
         } else {
             cancelled_without_aid.extend(cancelled_bill(&reader));
+            if let Some((institution, exported_at)) = sender(&reader) {
+                institutions.insert(institution);
+                export_times.push(exported_at);
+            }
         }
+    }
+    institutions.extend(rows.iter().map(|row| row.institution.clone()));
+    if institutions.is_empty() {
+        return Err(tr!(
+            "it names no hospital; one without aid sends a row with fixmedins_code, exported_at, and amounts of 0"
+        ));
     }
     for row in rows.iter_mut().filter(|row| row.cancels.is_none() && !row.is_void) {
         row.is_paid_out = cancelled_without_aid.contains(&row.setl_id);
@@ -244,7 +232,13 @@ fn read_rows(file: impl TableInput, key: &PersonKey, no_family_aid: bool) -> Res
             rows.swap(earlier, index);
         }
     }
-    Ok(TillFile { rows, exported_at: export_times.into_iter().min() })
+    Ok(TillFile { rows, institutions, exported_at: export_times.into_iter().min() })
+}
+
+/// The hospital that has exported a row without aid, and the time of that.
+fn sender(reader: &TableReader<impl TableInput>) -> Option<(String, Stamp)> {
+    let institution = reader.id("fixmedins_code").ok().filter(|code| !code.is_empty())?;
+    Some((institution, reader.read("exported_at", "", backup::parse_time).ok()?))
 }
 
 /// The settlement that a valid row without aid cancels. Nothing is entered from such a row, so it may be incomplete.
@@ -254,19 +248,16 @@ fn cancelled_bill(reader: &TableReader<impl TableInput>) -> Option<String> {
     (is_valid && original != reader.id("setl_id").ok()?).then_some(original)
 }
 
-/// Reads a day, and the hours, minutes and seconds that follow it.
+/// Reads a day and a time, and returns those of Beijing. The time has only the parts that are certain.
 fn parse_time(text: &str) -> Option<(String, String)> {
-    let (day, time) = text.split_once([' ', 'T']).unwrap_or((text, ""));
-    // With a word such as PM in it, only the day is certain.
-    let parts: Option<Vec<u32>> =
-        time.split([':', '.', '+']).take(3).map(|part| part.trim().parse().ok()).collect();
-    let parts: Vec<String> = parts.into_iter().flatten().map(|part| format!("{part:02}")).collect();
-    Some((parse_day(day)?, parts.join(":")))
-}
-
-fn parse_stamp(text: &str) -> Option<Stamp> {
-    let (day, time) = parse_time(text)?;
-    backup::parse_time(&format!("{day}T{time}"))
+    let Some(time) = text::parse_time(text) else {
+        // With a word such as PM in it, only the day is certain.
+        return Some((parse_day(text.split([' ', 'T']).next()?)?, String::new()));
+    };
+    let time = BEIJING.to_datetime(time);
+    // A spreadsheet leaves out the seconds.
+    let format = if time.second() == 0 { "%H:%M" } else { "%H:%M:%S" };
+    Some((time.date().to_string(), time.strftime(format).to_string()))
 }
 
 fn read_row(
@@ -403,6 +394,8 @@ fn duty(difference: &Difference, is_dry_run: bool) -> String {
     let amount = yuan::text(i128::from(till - ledger).abs());
     if let Some(doubt) = doubt {
         tr!("nothing is entered: {}", describe(doubt).1)
+    } else if is_dry_run && till == ledger {
+        tr!("it is cancelled, and a run without --dry-run would enter both its rows")
     } else if is_dry_run {
         tr!("it differs by {amount} yuan, and a run without --dry-run would try to enter it", amount)
     } else if reason == Some(Reason::PersonUnknown) {
@@ -466,10 +459,13 @@ fn print(report: &Report, rows_with_aid: usize, catching_up: Option<&str>, is_dr
         report.differences.len()
     ));
     if let Some(province) = catching_up.filter(|_| !is_dry_run)
-        && report.differences.iter().all(|bill| bill.doubt.is_none())
+        && report
+            .differences
+            .iter()
+            .all(|bill| bill.doubt.is_none() && bill.reason != Some(Reason::PersonUnknown))
     {
         show::line(tr!(
-            "next, once the files of all hospitals are in, with the province's certificate: gongji send report-caught-up --province {province}",
+            "next, once the files of all hospitals are in and their rows (3202) agree, with the province's certificate: gongji send report-caught-up --province {province}",
             province
         ));
     }

@@ -6,6 +6,7 @@
 
 mod answer;
 mod caller;
+mod caught_up;
 mod flags;
 mod kept;
 mod replacement;
@@ -41,7 +42,7 @@ pub struct SendArgs {
     #[arg(long, value_name = "UUID", value_parser = request_id, global = true)]
     request_id: Option<RequestId>,
     /// Change nothing, and show the outcome that the transaction would have now
-    #[arg(long = "dry-run", visible_alias = "forecast", global = true)]
+    #[arg(long = "dry-run", global = true)]
     forecast: bool,
     /// The longest time to wait for the outcome. After that, it is unknown
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = crate::config::value::duration, global = true)]
@@ -83,6 +84,7 @@ pub async fn run(args: SendArgs) -> Result<Exit, CliError> {
     let client = args.nodes.client()?.within(args.deadline).acting_as(request.caller.clone());
     let whole = replacement::complete(&client, request.call).await.map_err(not_sent)?;
     let request = Request::new(whole, request_id, Some(request.caller), &roles)?;
+    caught_up::check_files(&client, &request.transaction).await.map_err(not_sent)?;
     let retry_line = request.retry_line(&args, keyring.as_ref());
     let prepared = Prepared::new(&request.transaction)?;
     let mut exit_if_unknown = Exit::Unknown;
@@ -114,10 +116,15 @@ pub async fn run(args: SendArgs) -> Result<Exit, CliError> {
                 show::line(answer::done(&receipt, &caller, args.forecast));
             }
             if receipt.events.iter().any(finds_no_original) {
-                show::warning(tr!(
+                let text = tr!(
                     "nothing was undone: {caller} has sent no request with that id. If another office has, give --caller",
                     caller
-                ));
+                );
+                // A till reverses whatever has had no answer. An office means a transaction that it knows of.
+                if !matches!(request.caller, Caller::Institution(_)) {
+                    return Err(CliError::new(Exit::NotFound, text));
+                }
+                show::warning(text);
             }
             if let Some(now) = now.filter(|_| !args.forecast) {
                 now.wait().await;

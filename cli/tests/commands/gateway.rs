@@ -164,7 +164,7 @@ async fn limits_refuse_clearly_and_a_stop_waits_for_answers() {
     let (folder, cluster) = ledger().await;
     let folder = folder.path();
     let (upstream, status) = platform(None).await;
-    configure(folder, &upstream, "max_request_mib = 1\nmax_requests = 1\nmax_connections = 3");
+    configure(folder, &upstream, "max_request_size = '1MiB'\nmax_requests = 1\nmax_connections = 3");
     let mut gateway = GatewayProcess::start(folder, &address(&cluster.node)).await;
     let large = " ".repeat(8 << 20);
     let head = "POST / HTTP/1.1\r\nhost: a\r\n";

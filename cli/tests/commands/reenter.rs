@@ -195,6 +195,7 @@ async fn prepare(one: &SingleNode, number: usize, kept: Kept) -> String {
         amount: "200.00".into(),
         bill: format!("A{number}"),
         reference: format!("MA{number}"),
+        booked_as: format!("390/11/{ZHENGZHOU}"),
         ..Default::default()
     };
     let payment = one.done(hospital.call(settle)).await.settled().expect("a payment").payment.clone();
@@ -246,6 +247,11 @@ fn write_rows(file: &Path, number: usize, rows: &[&str], today: &str) {
     std::fs::write(file, lines.join("\r\n") + "\r\n").expect("written");
 }
 
+/// Lets the hospital's further files have single rows.
+async fn note_first_file(cluster: &SingleNode) {
+    reentry::note_file(&cluster.national(), HOSPITAL).await.expect("an answer");
+}
+
 async fn reenter(cluster: &SingleNode, file: &Path, flags: &[&str]) -> CommandOutput {
     let key = file.with_file_name("person.key");
     std::fs::write(&key, KEY)
@@ -268,6 +274,7 @@ async fn what_is_proved_lost_is_entered_once_and_the_rest_is_listed() {
     old.node.shutdown().await;
     let new = start(dir.path(), NODE + 1, &["restore", "--from", text(&backup)]).await;
     let file = dir.path().join("tills.csv");
+    note_first_file(&new).await;
     let reenter = async |flags: &[&str]| reenter(&new, &file, flags).await;
 
     for (number, (case, relation)) in CASES.iter().zip(&relations).enumerate() {
@@ -327,11 +334,12 @@ async fn the_bills_of_an_earlier_restore_are_entered_with_its_time() {
     let file = dir.path().join("tills.csv");
     write_rows(&file, 0, &["B 50 day=2026-01-05"], "");
     let flags = ["--lost-after", "2026-01-05T09:30"];
-    assert_eq!(reenter(&old, &file, &flags).await.code, 8, "this ledger was never restored");
+    reenter(&old, &file, &flags).await.failed(8, "never restored");
     let backup = save(&old, dir.path()).await;
     old.node.shutdown().await;
 
     let new = start(dir.path(), NODE + 1, &["restore", "--from", text(&backup)]).await;
+    note_first_file(&new).await;
     for flags in [&[][..], &["--lost-after", "2026-01-06T09:30"]] {
         let output = reenter(&new, &file, flags).await;
         assert!(output.code == 8 && output.out.contains("add --lost-after"), "{output:?}");
@@ -389,6 +397,7 @@ async fn a_lost_row_that_the_till_has_reversed_since_is_not_entered() {
     let (dir, old) = start_single_node().await;
     let (new, _, relation) = restored(dir.path(), old).await;
     let file = dir.path().join("tills.csv");
+    note_first_file(&new).await;
     for (number, (infno, row)) in [("2208", "X -200 of=A"), ("2102", "B 50")].into_iter().enumerate() {
         let (message, sent) = message_of_the_hour(new.now(), number);
         let request = ids::request(&ids::hash(HOSPITAL, infno, &message, "N0"), sent);
@@ -420,6 +429,14 @@ async fn nothing_is_entered_from_a_file_that_a_kept_bill_contradicts() {
     reenter(&new, &file, &[]).await.failed(8, "leading zeros");
     write_rows(&file, 0, &["A 260 family=unknown", "B 50"], &today(&new));
     reenter(&new, &file, &["--no-family-aid"]).await.failed(8, "add the column family_aid_pay");
+    for in_fen_or_renumbered in ["A 20000", "Z 200 message=A"] {
+        write_rows(&file, 0, &[in_fen_or_renumbered, "B 50"], &today(&new));
+        reenter(&new, &file, &[]).await.failed(8, "with another amount or number");
+    }
+    write_rows(&file, 0, &["A 200 valid=0", "B 50 valid=0"], &today(&new));
+    reenter(&new, &file, &[]).await.failed(8, "every row has vali_flag 0");
+    std::fs::write(&file, format!("{HEADINGS}\n")).expect("written");
+    reenter(&new, &file, &[]).await.failed(2, "it names no hospital");
     assert_eq!(new.national().relation(&relation).await.expect("the relation").value.used, "210.00");
     new.node.shutdown().await;
 }
@@ -434,8 +451,12 @@ async fn a_file_from_before_the_restore_is_refused_and_an_early_report_is_withdr
     assert_eq!(new.national().relation(&relation).await.expect("the relation").value.used, "200.00");
 
     let report = ["send", "report-caught-up", "--province", "41", "--caller", "province:41"];
-    new.gongji(report).await.failed(3, "--no-files");
-    new.gongji([&report[..], &["--no-files"]].concat()).await.done("done at");
+    new.gongji([&report[..], &["--no-files"]].concat()).await.failed(8, HOSPITAL);
+    write_rows(&file, 0, &["Z 0"], &today(&new));
+    reenter(&new, &file, &[]).await.failed(8, "it lacks the settlement A0");
+    write_rows(&file, 0, &["A 200"], &today(&new));
+    reenter(&new, &file, &[]).await.done("rows with aid: 1");
+    new.gongji(report).await.done("done at");
     write_rows(&file, 0, &["B 50", "C 301"], &today(&new));
     reenter(&new, &file, &[]).await.failed(8, "report-caught-up --province 41 --withdrawn");
     assert_eq!(new.national().relation(&relation).await.expect("the relation").value.used, "200.00");
@@ -443,9 +464,10 @@ async fn a_file_from_before_the_restore_is_refused_and_an_early_report_is_withdr
         prost_types::Timestamp::from(SystemTime::now() + Duration::from_secs(8 * 3_600 + 1)).to_string();
     new.later(Duration::from_secs(60));
     new.gongji([&report[..], &["--withdrawn"]].concat()).await.done("done at");
+    new.gongji(report).await.failed(8, HOSPITAL);
     write_rows(&file, 0, &[&format!("B 50 exported={}", &in_beijing[..19])], &today(&new));
     reenter(&new, &file, &[]).await.failed(8, "or the withdrawn report");
-    write_rows(&file, 0, &["B 50", "C 301"], &today(&new));
+    write_rows(&file, 0, &["A 200", "B 50", "C 301"], &today(&new));
     assert_eq!(reenter(&new, &file, &["-o", "json"]).await.json(8)["entered"], "1");
     write_rows(&file, 0, &["B 50 valid=0"], &today(&new));
     assert_eq!(reenter(&new, &file, &["-o", "json"]).await.json(8)["differences"][0]["doubt"], "paid_since");
@@ -454,6 +476,34 @@ async fn a_file_from_before_the_restore_is_refused_and_an_early_report_is_withdr
     assert_eq!(restore["restore"]["lost_bills"], serde_json::json!(["C0"]), "{restore}");
     new.gongji(report).await.done("done at");
     new.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_report_needs_the_file_of_each_hospital_since_the_last_restore() {
+    const OTHER: &str = "H41010000002";
+    let (dir, old) = start_single_node().await;
+    let (new, _, _) = restored(dir.path(), old).await;
+    let henan = new.acting_as(Caller::province("41"));
+    new.done(henan.register_institution(OTHER, InstitutionKind::Hospital, ZHENGZHOU, true)).await;
+    let file = dir.path().join("tills.csv");
+    let report = ["send", "report-caught-up", "--province", "41", "--caller", "province:41"];
+    write_rows(&file, 0, &[&format!("B 50 at={OTHER}")], &today(&new));
+    reenter(&new, &file, &[]).await.done("rows entered again: 1");
+    let refused = new.gongji(report).await;
+    assert!(
+        refused.code == 8 && refused.err.contains(HOSPITAL) && !refused.err.contains(OTHER),
+        "{refused:?}"
+    );
+
+    let folder = tempfile::tempdir().expect("a folder");
+    let backup = save(&new, folder.path()).await;
+    new.node.shutdown().await;
+    let newer = start(folder.path(), NODE + 2, &["restore", "--from", text(&backup)]).await;
+    newer.gongji(report).await.failed(8, &format!("{HOSPITAL} {OTHER}"));
+    write_rows(&file, 0, &["A 200", &format!("B 50 at={OTHER}")], &today(&newer));
+    reenter(&newer, &file, &[]).await.done("rows with aid: 2");
+    newer.gongji(report).await.done("done at");
+    newer.node.shutdown().await;
 }
 
 /// Each lost bill would be claimed from its patient.
@@ -474,6 +524,7 @@ async fn nothing_is_entered_with_a_key_that_the_ledger_does_not_have() {
 async fn an_older_file_does_not_pay_what_a_till_has_reversed() {
     let (dir, old) = start_single_node().await;
     let (new, _, relation) = restored(dir.path(), old).await;
+    note_first_file(&new).await;
     configure(dir.path(), &platform(None).await.0, "");
     let gateway = GatewayProcess::start(dir.path(), &address(&new.node)).await;
     let data = serde_json::json!({"omsgid": "MB0", "oinfno": "2207"});

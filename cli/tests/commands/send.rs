@@ -33,7 +33,7 @@ async fn a_hospital_pays_with_one_line_and_again_with_another_amount() {
     let pay =
         async |flags: &str| send(&secured, HOSPITAL, &format!("settle --beneficiary {FATHER} {flags}")).await;
 
-    let forecast = pay("--amount 20 --forecast").await.done("nothing was changed");
+    let forecast = pay("--amount 20 --dry-run").await.done("nothing was changed");
     let first = pay("--amount 20").await.done("for institution:H41010000001");
     assert_eq!(row(&forecast, "donor"), row(&first, "donor"));
     assert!(row(&first, "donor").ends_with(" 20.00 unused quota: 80.00"), "{first:?}");
@@ -78,6 +78,10 @@ async fn agencies_and_the_app_send_as_what_their_certificates_name() {
     send(&secured, "app", &format!("{accept} --caller person:{FATHER}")).await.done("done at");
     let order = format!("set-priority --beneficiary {FATHER} --order {relation}");
     send(&secured, "app", &order).await.done(&format!("for person:{FATHER}"));
+
+    let reverse = format!("reverse --original {}", client::RequestId::fresh());
+    send(&secured, "41", &reverse).await.failed(4, "nothing was undone");
+    assert!(send(&secured, HOSPITAL, &reverse).await.done("done at").err.contains("nothing was undone"));
 
     let suspend = format!("suspend --party-institution {HOSPITAL} --reason false-settlement --file YB-7");
     send(&secured, "41", &suspend).await.done("for province:41");

@@ -13,7 +13,8 @@ use crate::budget;
 use crate::error::GatewayError;
 use crate::fields::Fields;
 use crate::incidents::{Incident, report};
-use crate::ledger::{LedgerClient, Parts, is_outstanding};
+use crate::ledger::LedgerClient;
+use crate::payment::{Parts, is_returned};
 use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt, stream};
 use std::collections::HashMap;
@@ -148,7 +149,7 @@ async fn row_payment(ledger: &LedgerClient, row: &Candidate) -> Result<Option<Ro
     let is_untracked = payment.cancellations.iter().all(|cancellation| cancellation.number.is_empty());
     Ok(Some(RowPayment {
         aid: Parts::from(&payment).aid,
-        has_untracked_refund: !is_outstanding(&payment) && is_untracked,
+        has_untracked_refund: is_returned(&payment) && is_untracked,
     }))
 }
 

@@ -10,8 +10,9 @@ use crate::error::GatewayError;
 use crate::fields::{Fields, yuan};
 use crate::ids::{self, MessageHash};
 use crate::incidents::{Incident, report};
-use crate::ledger::{LedgerClient, Parts, Share, is_outstanding};
+use crate::ledger::{LedgerClient, Share};
 use crate::message::{MoneyTransaction, Quirks, Request};
+use crate::payment::{Parts, is_returned};
 use crate::person::Patient;
 use crate::{book, clock};
 use client::v1::Payment;
@@ -262,7 +263,7 @@ async fn aid_paid_before(
 ) -> Result<Parts, GatewayError> {
     let Some(bill) = &share.bill else { return Err(unknown) };
     let paid = ledger.find(bill).await.map_err(|_| GatewayError::NotSent)?;
-    let paid = paid.iter().find(|payment| payment.bill == *bill && is_outstanding(payment));
+    let paid = paid.iter().find(|payment| payment.bill == *bill && !is_returned(payment));
     paid.map(Parts::from).ok_or(unknown)
 }
 

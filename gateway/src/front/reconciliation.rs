@@ -10,7 +10,8 @@ use crate::error::GatewayError;
 use crate::fields::Fields;
 use crate::ids;
 use crate::incidents::{Incident, report};
-use crate::ledger::{LedgerClient, Parts, has_confirmed_cancellation, is_outstanding};
+use crate::ledger::LedgerClient;
+use crate::payment::{Parts, has_confirmed_cancellation, is_outstanding, is_returned};
 use client::v1::Payment;
 
 /// The hint for a corrected message with a `cainfo` that the platform refuses. No code tells a wrong signature from other refusals.
@@ -124,7 +125,7 @@ impl Front {
         let is_cancelled = info.text("refd_setl_flag").is_some_and(|flag| book::is_set(&flag));
         match certain_payment(&exchange.ledger, &setl_id).await {
             Ok(Some(payment)) => {
-                if is_outstanding(&payment) || is_cancelled || has_confirmed_cancellation(&payment) {
+                if !is_returned(&payment) || is_cancelled || has_confirmed_cancellation(&payment) {
                     let subject = if payment.bill == ids::bill(&setl_id) {
                         AnswerSubject::Settlement
                     } else {

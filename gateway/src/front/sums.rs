@@ -4,8 +4,9 @@ use crate::book::{self, Cancellations};
 use crate::clock;
 use crate::error::GatewayError;
 use crate::fields::Fields;
-use crate::ledger::{LedgerClient, Parts, fen};
+use crate::ledger::LedgerClient;
 use crate::lost_days::LostDays;
+use crate::payment::{Parts, fen, is_recovered, is_returned};
 use client::v1::{Payment, ReconcileRow};
 use futures::TryStreamExt;
 use std::ops::RangeInclusive;
@@ -158,6 +159,13 @@ impl AidSum {
         } else if payment.cancellations.iter().any(|cancellation| cancellation.unanswered > 0) {
             let is_near = rows.iter().filter_map(ledger_day).any(|day| period.around.contains(&day));
             self.unanswered += u32::from(classes.is_included && is_near);
+        } else if is_recovered(payment) && is_returned(payment) {
+            // The till has cancelled all its aid, of which the refund has found only a part.
+            entries.push(Entry {
+                platform_day: None,
+                ledger_day: refunds.next_back().and_then(ledger_day),
+                aid: -aid,
+            });
         } else {
             for row in refunds {
                 let refunded_aid =

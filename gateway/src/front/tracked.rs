@@ -5,8 +5,9 @@ use crate::error::GatewayError;
 use crate::fields::Fields;
 use crate::ids;
 use crate::incidents::{Incident, report};
-use crate::ledger::{LedgerClient, has_confirmed_cancellation, is_outstanding};
+use crate::ledger::LedgerClient;
 use crate::message::Request;
+use crate::payment::{has_confirmed_cancellation, is_returned};
 use client::v1::{Cancellation, CancellationStep as Step, Payment, TrackCancellation};
 use client::{Reason, RequestId};
 use std::time::SystemTime;
@@ -174,7 +175,7 @@ impl TrackedCancellation {
 
     /// The payment, if its aid has gone back.
     pub async fn returned(&self) -> Result<Option<Payment>, GatewayError> {
-        Ok(self.ledger.payment(&self.step.payment).await?.filter(|payment| !is_outstanding(payment)))
+        Ok(self.ledger.payment(&self.step.payment).await?.filter(is_returned))
     }
 }
 

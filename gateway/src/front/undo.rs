@@ -16,8 +16,9 @@ use crate::error::GatewayError;
 use crate::fields::{Fields, yuan};
 use crate::ids;
 use crate::incidents::{Incident, report};
-use crate::ledger::{BillRecord, LedgerClient, Parts, has_confirmed_cancellation, is_outstanding};
+use crate::ledger::{BillRecord, LedgerClient};
 use crate::message::{MoneyTransaction, Request, base_infno};
+use crate::payment::{Parts, has_confirmed_cancellation, is_outstanding};
 use crate::settings::Settings;
 use client::v1::{CancellationStep as Step, Payment};
 use client::{Outcome, Reason, RequestId};
@@ -153,7 +154,6 @@ impl Front {
             Err(refusal) => return Err(refusal),
         };
 
-        crate::ledger::ensure_aid_is_left(&payment)?;
         let tracked = TrackedCancellation::new(ledger, &payment, &request.msgid);
         let id = ledger.request(&request.infno, &request.msgid);
         if !tracked.send(id, &payment).await? {
@@ -504,5 +504,12 @@ fn append_aid_returned(answer: &mut Answer, payment: Option<&Payment>) {
 }
 
 fn returned(payment: &Payment) -> String {
-    format!("共济支付 {} 元已退回，如结算仍有效，此部分应收现金", yuan(Parts::from(payment).aid))
+    let aid = yuan(Parts::from(payment).aid);
+    // The aid comes back when the earlier cancellation is reversed, so cash would pay that part twice.
+    if crate::payment::is_cancelled(payment) {
+        return format!(
+            "共济支付 {aid} 元已退回，因为此前另有撤销。如结算仍有效，请冲正（2601）该撤销，不要为此收取现金"
+        );
+    }
+    format!("共济支付 {aid} 元已退回，如结算仍有效，此部分应收现金")
 }

@@ -5,7 +5,7 @@ use super::{AREA, Fault};
 use crate::clock;
 use crate::error::{GatewayError, into_receipt};
 use crate::fields::Fields;
-use crate::ledger::fen;
+use crate::payment::fen;
 use client::v1::{ApplicationState, Relation};
 use client::{Caller, Client, Error, Insurance, Kinship, Outcome, Reason, Side, Yuan};
 use identity::PersonKey;

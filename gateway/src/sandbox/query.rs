@@ -7,8 +7,8 @@ use super::{AREA, Context};
 use crate::error::GatewayError;
 use crate::fields::{Fields, yuan};
 use crate::ids;
-use crate::ledger::fen;
 use crate::message::Output;
+use crate::payment::fen;
 use client::v1::Payment;
 
 /// Returns a person with the insurance and the balances.

@@ -4,8 +4,8 @@ use super::Context;
 use super::people::Patient;
 use crate::error::GatewayError;
 use crate::ids;
-use crate::ledger::fen;
 use crate::message::{MoneyTransaction, Output, SETTLEMENTS, base_infno};
+use crate::payment::fen;
 
 /// Reverses a transaction. It may be repeated, and may come before the transaction that it reverses.
 pub(super) async fn reverse(context: &Context<'_>) -> Result<Output, GatewayError> {

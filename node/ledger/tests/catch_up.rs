@@ -3,7 +3,7 @@
 use crate::stage::Stage;
 use crate::stage::names::institution;
 use ledger::Reference;
-use ledger::query::catch_up::{LastRestore, lost_bills, may_be_lost};
+use ledger::query::catch_up::{LastRestore, MAX_ENTRIES_PER_MS, lost_bills, may_be_lost};
 
 /// Lets the log jump, as a restore does.
 fn restore(stage: &mut Stage) -> LastRestore {
@@ -92,4 +92,30 @@ fn a_reported_bill_stays_lost_until_the_ledger_has_a_record_of_it() {
         let bill = Reference::new(bill).expect("a number");
         assert_eq!(may_be_lost(&stage.state, Some(restore), hospital, bill), is_held, "{bill:?}");
     }
+}
+
+#[test]
+fn a_second_restore_does_not_hide_a_loss_that_a_province_has_not_entered() {
+    let mut stage = Stage::new();
+    run(&mut stage, &["world", "insure anna employee zhengzhou 500", "activate-rules level=9"]);
+    let mut pay_and_restore = |before: &[&str]| {
+        run(&mut stage, before);
+        for _ in 0..3 {
+            run(&mut stage, &["wait 1h", "settle beneficiary=anna institution=hospital amount=1"]);
+        }
+        run(&mut stage, &["wait 1h", "tick"]);
+        let kept = std::mem::replace(&mut stage.index, stage.now.0 * MAX_ENTRIES_PER_MS);
+        let restore = LastRestore::new(&stage.state, stage.now, kept, stage.index);
+        let losses = restore.provinces_catching_up(&stage.state).into_iter();
+        let losses =
+            losses.map(|province| (province.code(), restore.unfinished_loss(&stage.state, &[province])));
+        (restore.lost_after, losses.collect::<std::collections::BTreeMap<_, _>>())
+    };
+    let (first, losses) = pay_and_restore(&["tick"]);
+    assert_eq!([losses[&32], losses[&41]], [first, first]);
+    let (second, losses) = pay_and_restore(&["wait 1h", "report-caught-up province=32 no-files=yes"]);
+    assert!(second > first);
+    assert_eq!([losses[&32], losses[&41]], [second, first]);
+    let (third, losses) = pay_and_restore(&["wait 1h", "report-caught-up province=41 no-files=yes"]);
+    assert_eq!([losses[&32], losses[&41]], [second, third]);
 }

@@ -186,7 +186,7 @@ fn book_fields(state: &State) -> Vec<(String, Vec<u8>)> {
     };
     let holders = Some(vec![(RELATION.0, Some(number)), (names::CASE.0, None)]);
     let catch_up =
-        Some(ledger::state::CatchUp { reported: Some(RELATION.0), has_files: true, withdrawn_at: Some(AT) });
+        Some(ledger::state::CatchUp { reported: Some(RELATION.0), has_files: true, changed_at: Some(AT) });
     let account_stop = state.persons.iter().find_map(|(_, person)| person.suspended.clone());
     let (_, relation) = state.relations.iter().next().expect("a relation");
     let reclaimable = Some(Box::new(fen(3).into()));

@@ -196,7 +196,12 @@ async fn reenter(country: &mut Country, province: &str, before: &[Row]) {
     let new = only_in(&after, before);
     let void = only_in(before, &after);
     work_while_catching_up(country, province, &new).await;
-    let command = command(country, province, &new, &void);
+    // A file begins before the loss, and so has rows that the ledger has kept.
+    let last_day = before.iter().map(|row| &row.setl_time[..10]).max().unwrap_or_default();
+    let mut exported = only_in(before, &void);
+    exported.retain(|row| row.setl_time.starts_with(last_day));
+    exported.extend(new.iter().cloned());
+    let command = command(country, province, &exported, &void);
     let (entered, listed) = run(country, &command).await;
     country.story.subject = Subject::default();
     country.tell(format!("{province} enters {entered} rows again, and lists {listed:?}"));

@@ -174,7 +174,6 @@ fn a_recovered_settlement_is_cancelled_or_reversed_without_cash() {
         for (amount, way) in
             [Some("1.00"), None].into_iter().flat_map(|amount| [0, 1, 2].map(|way| (amount, way)))
         {
-            let is_whole = amount.is_none();
             let amount = amount.map(String::from);
             let original = hospital.msgid();
             let fee = json!({"psn_no": "PSNTEST-ID-1", "medfee_sumamt": 40});
@@ -193,15 +192,8 @@ fn a_recovered_settlement_is_cancelled_or_reversed_without_cash() {
             let by_reference = json!({"psn_no": "PSNTEST-ID-1", "omsgid": original, "oinfno": "2304"});
             let (infno, data) =
                 &[("2208", row.cancellation_data()), ("2601", reversal), ("2601", by_reference)][way];
-            let answer = send(&hospital.gateway, &message(infno, &hospital.msgid(), data)).await;
-            if is_whole && way != 1 {
-                // The day of its cancellation would have no row, and the hospital's sums would keep the aid.
-                assert!(
-                    answer.contains(r#""infcode":-1"#) && answer.contains("全部追回"),
-                    "{infno}: {answer}"
-                );
-                continue;
-            }
+            let msgid = hospital.msgid();
+            let answer = send(&hospital.gateway, &message(infno, &msgid, data)).await;
             assert!(
                 answer.contains(r#""infcode":0"#) || way == 2 && !answer.contains("追回"),
                 "{infno}: {answer}"
@@ -209,6 +201,12 @@ fn a_recovered_settlement_is_cancelled_or_reversed_without_cash() {
             if way == 0 {
                 let cancellation = Row::of(&serde_json::from_str(&answer).expect("JSON"));
                 assert_eq!(cancellation.aid().abs(), row.aid(), "{answer}");
+
+                // The settlement stands again, with all its aid. The till must not take cash for what was recovered.
+                let reversal = json!({"psn_no": "PSNTEST-ID-1", "omsgid": msgid, "oinfno": "2208"});
+                let answer = send(&hospital.gateway, &message("2601", &hospital.msgid(), &reversal)).await;
+                assert!(answer.contains(r#""infcode":0"#) && !answer.contains("现金"), "{answer}");
+                hospital.cancel(&row).await;
             }
             assert_eq!(super::hospital::outstanding_aid(&hospital.client, row.text("setl_id")).await, 0);
         }

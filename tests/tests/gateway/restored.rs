@@ -122,7 +122,7 @@ fn rows_that_are_entered_days_later_count_on_their_own_days() {
         assert_eq!(hospital.compare("3203", &claim).await, (true, true));
         assert!(hospital.compare("3201", &empty_day(0)).await.0, "the day of their entry has none of them");
 
-        // The ledger knows only its last restore, which has lost nothing of these days.
+        // The province has caught up with these days, and another restore has lost nothing of them.
         let backup = hospital.save_backup();
         hospital.restore(&backup).await;
         assert_eq!(hospital.compare("3203", &claim).await, (true, false));

@@ -71,6 +71,7 @@ fn a_refused_cancellation_tells_that_the_aid_has_gone_back() {
         for msgid in [cancel, msgid(3)] {
             let refused = deployment.send("2208", &msgid, data.clone()).await;
             assert!(refused.contains("共济支付 20.00 元已退回"), "{refused}");
+            assert!(refused.contains("不要为此收取现金"), "a reversal brings the aid back: {refused}");
         }
     });
 }

@@ -167,7 +167,7 @@ pub async fn record_key(one: &SingleNode, key: &str) {
 pub fn configure(folder: &Path, upstream: &str, more: &str) {
     fs::write(folder.join("person.key"), KEY).expect("written");
     fs::set_permissions(folder.join("person.key"), PermissionsExt::from_mode(0o600)).expect("its mode");
-    let usual = "listen = '127.0.0.1:0'\nmonitor_listen = '127.0.0.1:0'\nperson_key_file = 'person.key'";
+    let usual = "listen = '127.0.0.1:0'\nmonitor.listen = '127.0.0.1:0'\nperson_key_file = 'person.key'";
     fs::write(folder.join("gateway.toml"), format!("{usual}\nupstream = '{upstream}'\n{more}"))
         .expect("written");
 }

@@ -164,7 +164,8 @@ impl Auditor<'_, '_> {
             let parts = record.legs.iter().chain(&record.own).map(|part| part.amount);
             let is_balanced = parts.chain([record.cash]).map(signed).sum::<i128>() == signed(record.amount);
             let message = "the refund is not the sum of its parts";
-            self.audit.check(Invariant::Refunds, id, is_balanced && !record.amount.is_zero(), message);
+            let has_cause = !record.amount.is_zero() || payment.cancellations.is_some();
+            self.audit.check(Invariant::Refunds, id, is_balanced && has_cause, message);
 
             let is_valid = record.legs.iter().all(|part| usize::from(part.place) < payment.legs.len());
             let in_time = self.is_possible_time(record.at) && self.are_in_order(payment.at, record.at);

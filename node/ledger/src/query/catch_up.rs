@@ -12,6 +12,10 @@ use core::ops::Bound::Included;
 /// The time for which provinces catch up with a restore from before they could report the end of that.
 const UNREPORTED_MS: u64 = 30 * DAY_MS;
 
+/// An upper bound for the log entries that a cluster writes per millisecond, since each takes a sync. A restored cluster begins
+/// at this many times its founding time, and so beyond all entries that were lost.
+pub const MAX_ENTRIES_PER_MS: u64 = 10;
+
 /// The last restore of a ledger.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LastRestore {
@@ -19,6 +23,8 @@ pub struct LastRestore {
     pub at: Stamp,
     /// The time of the last payment that was kept, or the beginning of 1970. Only later ones can be lost.
     pub lost_after: Stamp,
+    /// The last log index that was kept.
+    kept: u64,
     /// The first log index of the restored cluster.
     begins: u64,
 }
@@ -26,7 +32,7 @@ pub struct LastRestore {
 impl LastRestore {
     /// A restore that has kept the log up to the index `kept`, and goes on at `begins`.
     pub fn new(state: &State, at: Stamp, kept: u64, begins: u64) -> LastRestore {
-        LastRestore { at, lost_after: last_payment_until(state, kept), begins }
+        LastRestore { at, lost_after: last_payment_until(state, kept), kept, begins }
     }
 
     /// True until the province has entered again what was lost.
@@ -37,6 +43,25 @@ impl LastRestore {
         let reported = state.provinces.get(province).and_then(|record| record.catch_up?.reported);
         reported.is_none_or(|reported| reported.index < self.begins)
             && (activation.index < self.begins || is_recent(activation.at))
+    }
+
+    /// [`LastRestore::lost_after`], or that of an earlier restore with which one of these provinces has not caught up.
+    pub fn unfinished_loss(&self, state: &State, provinces: &[Province]) -> Stamp {
+        let Some(activation) = state.activation_of(level::CATCH_UP) else { return self.lost_after };
+        let last_report =
+            |province| state.provinces.get(province).and_then(|record| record.catch_up?.changed_at);
+        let reports = provinces.iter().copied().map(last_report);
+        let Some(mut time) = reports.map(|at| at.unwrap_or(activation.at)).min() else {
+            return self.lost_after;
+        };
+        // A cluster that was running at a time has no index beyond the limit of that time. Its payments lead on to later times.
+        while let Some(limit) = time.0.checked_mul(MAX_ENTRIES_PER_MS).filter(|limit| *limit < self.kept) {
+            match last_payment_until(state, limit) {
+                last if last > time => time = last,
+                last => return last,
+            }
+        }
+        self.lost_after
     }
 
     /// The provinces that are catching up. One without areas has nothing to lose.
@@ -77,10 +102,11 @@ pub fn lost_bills(state: &State, institution: Institution) -> impl Iterator<Item
     reported.filter(move |bill| !is_known(state, institution, *bill))
 }
 
-/// The time at which an institution's province has withdrawn its report, if it has made none since.
+/// The time at which an institution's province has withdrawn its report, if it has made none since. Older files may
+/// lack the cancellations that the report has let pass.
 pub fn withdrawn_at(state: &State, institution: Institution) -> Option<Stamp> {
     let province = state.institutions.get(institution)?.area.province();
-    state.provinces.get(province)?.catch_up?.withdrawn_at
+    state.provinces.get(province)?.catch_up.filter(|progress| progress.reported.is_none())?.changed_at
 }
 
 /// True if the ledger has a payment or a revision of a bill.

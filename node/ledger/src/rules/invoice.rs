@@ -65,6 +65,11 @@ fn last_recovery(state: &State, payment: PaymentNo) -> Option<RefundNo> {
     state.standing_refunds(payment).find(|refund| state.refunds[*refund].recovery.is_some())
 }
 
+/// True if a payment has a recovery that its institution's refunds leave out.
+pub(super) fn is_recovery_deducted(state: &State, payment: PaymentNo) -> bool {
+    state.rule_level() >= level::RECOVERIES_ARE_DEDUCTED && last_recovery(state, payment).is_some()
+}
+
 /// Below `level::RECOVERIES_ARE_DEDUCTED`, refuses any change of a recovered payment (rule `earlier-unbounded`).
 pub(super) fn ensure_not_recovered(state: &State, payment: PaymentNo) -> RuleResult<()> {
     let is_barred = (level::RECOVERIES_STAND..level::RECOVERIES_ARE_DEDUCTED).contains(&state.rule_level());

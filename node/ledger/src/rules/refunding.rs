@@ -138,6 +138,24 @@ pub(super) fn refund_as(
     Ok(event)
 }
 
+/// Records a refund of nothing, which is never undone. The cancellation of a payment that was wholly recovered thus has a row on
+/// its day, by which the hospital's sums find it (rule `reversal-cancellation`).
+pub(super) fn add_empty_refund(state: &mut State, payment: PaymentNo) {
+    let refund = RefundRecord {
+        payment,
+        at: state.now,
+        amount: Fen::ZERO,
+        cash: Fen::ZERO,
+        own: None,
+        legs: Vec::new(),
+        undoes: None,
+        undone: false,
+        recovery: None,
+        previous: link_next_refund(state, payment),
+    };
+    state.refunds.add(RefundId(state.position), refund);
+}
+
 /// Adds a refund to the refunded amounts of its payment. Returns a copy of the changed payment.
 fn mark_refunded(state: &mut State, payment: PaymentNo, split: &Split) -> PaymentRecord {
     let record = &mut state.payments[payment];

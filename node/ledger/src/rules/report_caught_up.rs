@@ -41,10 +41,11 @@ impl Verb for ReportCaughtUp {
         if matches!(caller, Caller::Institution(_)) {
             progress.has_files = true;
         } else if self.withdrawn {
-            progress = CatchUp { reported: None, has_files: false, withdrawn_at: Some(state.now) };
+            progress = CatchUp { reported: None, has_files: false, changed_at: Some(state.now) };
         } else {
             ensure(progress.has_files || self.no_files, Refusal::TillsNotEntered)?;
-            progress = CatchUp { reported: Some(state.position), has_files: false, withdrawn_at: None };
+            progress =
+                CatchUp { reported: Some(state.position), has_files: false, changed_at: Some(state.now) };
         }
 
         // From here on the report must succeed.

@@ -5,12 +5,10 @@ use crate::command::Caller;
 use crate::decision::{Events, Refusal};
 use crate::id::FileDigest;
 use crate::level;
-use crate::stamp::{HOUR_MS, Stamp};
+use crate::limits::MAX_EXPORT_AGE_MS;
+use crate::stamp::Stamp;
 use crate::state::State;
 use serde::{Deserialize, Serialize};
-
-/// The files of one day may be loaded in any order, such as the parts of an export and its corrected rows.
-const SAME_DAY_MS: u64 = 20 * HOUR_MS;
 
 /// Notes the time of an export, so that every node can tell when the next one is late, and a loader that its file is
 /// outdated. No other rule depends on it (rule `person-export`).
@@ -45,7 +43,7 @@ impl Verb for ReportExport {
             Caller::Agency(area) => own.max(last(Caller::Province(area.province()))),
             _ => own,
         };
-        ensure(Some(self.written_at.plus_ms(SAME_DAY_MS)) >= newest, Refusal::EffectiveInPast)?;
+        ensure(Some(self.written_at.plus_ms(MAX_EXPORT_AGE_MS)) >= newest, Refusal::EffectiveInPast)?;
         let known = self.digest.and_then(|digest| state.export_files.get((*caller, digest)));
         // An export with the same bytes is a new one only on a later day, and only if no other has come between the two.
         let is_new = |known: &Stamp| Some(*known) >= newest && self.written_at.day() > known.day();

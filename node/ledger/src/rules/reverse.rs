@@ -58,7 +58,14 @@ impl Verb for Reverse {
                     if matches!(caller, Caller::Institution(_)) && !state.refunds[refund].undone {
                         invoice::ensure_not_recovered_since(state, refund)?;
                     }
-                    let undone = if state.payments[state.refunds[refund].payment].is_cancelled() {
+                    let record = &state.refunds[refund];
+                    let payment = &state.payments[record.payment];
+                    let recovery_stays = record.recovery.is_some()
+                        && !record.undone
+                        && (payment.is_cancelled() || payment.reversed);
+                    let is_refused = recovery_stays && state.rule_level() >= level::RECOVERIES_ARE_DEDUCTED;
+                    ensure(!is_refused, Refusal::ReversalImpossible)?;
+                    let undone = if payment.is_cancelled() {
                         Events::new()
                     } else {
                         undo_refund(state, caller, refund, Undoing::Reversal)?

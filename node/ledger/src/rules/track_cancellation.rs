@@ -3,7 +3,7 @@
 //! A cancellation may reach the platform several times, from retries or from several gateways. Each attempt
 //! is a copy. Its sender reports it here before sending it, and again with the platform's answer.
 
-use super::refunding::{RefundWindow, refund_payment};
+use super::refunding::{RefundWindow, add_empty_refund, refund_payment};
 use super::undo_refund::{Undoing, undo_refund};
 use super::{RuleResult, Verb, invoice, owns_hold_or_payment, retention};
 use crate::command::{Caller, CancellationStep};
@@ -58,7 +58,8 @@ impl Verb for TrackCancellation {
         // The refund and the undoing may refuse, but only before their first change.
         let mut events = Events::new();
         let is_cancelled = cancellations.all.iter().any(Cancellation::is_in_force);
-        if is_cancelled && !record.is_cancelled() {
+        let begins = is_cancelled && !record.is_cancelled();
+        if begins {
             invoice::ensure_not_recovered(state, payment)?;
         }
         if !is_cancelled {
@@ -69,6 +70,8 @@ impl Verb for TrackCancellation {
             events.push(refund_payment(state, payment, None, RefundWindow::Enforced)?);
             cancellations.refund = state.refunds.find(RefundId(state.position));
             retention::begin_for_cancellation(state);
+        } else if begins && invoice::is_recovery_deducted(state, payment) {
+            add_empty_refund(state, payment);
         }
 
         // From here on it must succeed.

@@ -165,8 +165,8 @@ pub struct CatchUp {
     pub reported: Option<Position>,
     /// True if a file of a till was entered since the report or its withdrawal.
     pub has_files: bool,
-    /// The time of the withdrawal. Older files may lack the cancellations that the report has let pass.
-    pub withdrawn_at: Option<Stamp>,
+    /// The time of that report, or of its withdrawal.
+    pub changed_at: Option<Stamp>,
 }
 
 /// The progress of the search for a province's direct aid (rule `outside-direct-aid`).

@@ -154,3 +154,6 @@ pub const MAX_STANDING_PREMIUMS: usize = 16;
 
 /// The months for which an employee whose insurance is stopped or in arrears keeps it, and with it her relations.
 pub const GAP_MONTHS: u8 = 3;
+
+/// The time by which a reported export may be older than the last one. Corrected rows come later than their export.
+pub const MAX_EXPORT_AGE_MS: u64 = 20 * crate::stamp::HOUR_MS;

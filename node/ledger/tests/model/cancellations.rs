@@ -92,7 +92,14 @@ impl Model {
                 {
                     return Err(Refusal::BillRecovered);
                 }
-                (true, 0, refund) => (vec![], refund),
+                (true, 0, refund) => {
+                    if !payment.cancellations.iter().any(may_be_done)
+                        && self.is_recovery_deducted(params.payment)
+                    {
+                        self.post_empty_refund(at, params.payment);
+                    }
+                    (vec![], refund)
+                }
                 (true, ..) if self.is_past_refund_deadline(&payment) => return Err(Refusal::RefundTooLate),
                 (true, rest, _) => (vec![self.post_refund(at, params.payment, rest)], Some(RefundId(at))),
                 (false, _, Some(refund)) => (self.undo_refund(at, caller, refund, false)?, None),

@@ -101,6 +101,12 @@ impl Model {
             && (is_recovered || has_replaced || self.has_too_many_refunds(payment))
     }
 
+    pub(super) fn is_recovery_deducted(&self, payment: PaymentId) -> bool {
+        let mut refunds = self.recent_refunds(payment).into_iter().map(|id| &self.refunds[&id]);
+        self.rule_level >= level::RECOVERIES_ARE_DEDUCTED
+            && refunds.any(|refund| refund.recovery.is_some() && !refund.undone)
+    }
+
     pub(super) fn has_too_many_refunds(&self, payment: PaymentId) -> bool {
         self.listed_refunds.iter().filter(|id| self.refunds[id].payment == payment).count()
             > MAX_REFUNDS_PER_BILL

@@ -79,6 +79,23 @@ impl Model {
         self.post_refund_with(at, id, amount, true)
     }
 
+    /// The row of a cancellation that has found nothing to refund.
+    pub(super) fn post_empty_refund(&mut self, at: Position, payment: PaymentId) {
+        let record = RefundRecord {
+            payment,
+            at: self.now,
+            amount: fen(0),
+            cash: fen(0),
+            own: None,
+            legs: vec![],
+            undoes: None,
+            anew: false,
+            undone: false,
+            recovery: None,
+        };
+        self.refunds.insert(RefundId(at), record);
+    }
+
     pub(super) fn post_refund_with(
         &mut self,
         at: Position,
@@ -550,6 +567,13 @@ impl Model {
                         return Err(Refusal::BillRecovered);
                     }
                     let is_cancelled = self.payments[payment].cancellations.iter().any(may_be_done);
+                    if self.rule_level >= level::RECOVERIES_ARE_DEDUCTED
+                        && (is_cancelled || self.payments[payment].reversed)
+                        && self.refunds[refund].recovery.is_some()
+                        && !self.refunds[refund].undone
+                    {
+                        return Err(Refusal::ReversalImpossible);
+                    }
                     let undone =
                         if is_cancelled { vec![] } else { self.undo_refund(at, caller, *refund, false)? };
                     refund_stays = undone.is_empty();

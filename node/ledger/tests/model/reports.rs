@@ -53,8 +53,10 @@ impl Model {
         let before = self.catch_up.get(&params.province).copied().unwrap_or_default();
         let after = match caller {
             Caller::Institution(_) => CatchUp { has_files: true, ..before },
-            _ if params.withdrawn => CatchUp { withdrawn_at: Some(self.now), ..CatchUp::default() },
-            _ if before.has_files || params.no_files => CatchUp { reported: Some(at), ..CatchUp::default() },
+            _ if params.withdrawn => CatchUp { changed_at: Some(self.now), ..CatchUp::default() },
+            _ if before.has_files || params.no_files => {
+                CatchUp { reported: Some(at), has_files: false, changed_at: Some(self.now) }
+            }
             _ => return Err(Refusal::TillsNotEntered),
         };
         self.catch_up.insert(params.province, after);

@@ -154,7 +154,6 @@ impl Desk {
             let address = self.running.borrow().as_ref()?.address("desk").to_owned();
             let request = Request::builder().method(&method).uri(format!("https://{address}{path}"));
             let request = request.header("content-type", "application/json").header("gongji-desk", "1");
-            let request = request.header("accept", "application/vnd.gongji+json");
             let request = request.body(Bytes::from(body.clone())).expect("a request");
             let Some((status, body)) = self.browsers[&clerk].send(request).await else {
                 self.broken_requests.set(self.broken_requests.get() + 1);

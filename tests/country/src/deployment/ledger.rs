@@ -86,7 +86,7 @@ pub struct Done(Value);
 impl Done {
     /// Reads a result. The error is the reason of a refusal.
     pub fn of(result: Value) -> Result<Done, String> {
-        if result["outcome"] == "OUTCOME_DONE" {
+        if result["outcome"] == "OUTCOME_DONE" || result["outcome"] == "OUTCOME_PENDING" {
             Ok(Done(result))
         } else {
             Err(text(&result["reason"]).into())
@@ -169,7 +169,6 @@ impl Ledger {
             let node = self.requests.fetch_add(1, Ordering::Relaxed) % self.addresses.len();
             let mut request = Request::builder().method(&method);
             request = request.uri(format!("https://{}{path}", self.addresses[node]));
-            request = request.header("accept", "application/vnd.gongji+json");
             if let Role::App(person) = role {
                 request = request.header(proto::PERSON, person);
             }

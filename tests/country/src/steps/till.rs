@@ -128,10 +128,6 @@ async fn cancel_any(country: &mut Country) -> Option<(Bill, Row)> {
 /// The hospital cancels a bill that its agency has recovered, in whole or in part. The donors get the rest back.
 pub async fn cancel_recovered(country: &mut Country, bill: &Bill) -> Option<()> {
     let row = country.hospitals[bill.hospital?].rows.iter().rfind(|row| row.bill() == bill.number)?.clone();
-    if !country.province(bill.province).calls_ledger() && country.bill_mut(&bill.number).aid == 0 {
-        // A gateway lets a settlement stand whose aid was all recovered.
-        return None;
-    }
     // Unlike the recovery, this refund refills the quotas.
     country.bill_mut(&bill.number).is_recovered = false;
     let cancellation = cancel_row(country, bill, &row, &[]).await;
