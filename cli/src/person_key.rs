@@ -84,8 +84,8 @@ pub struct KeyFile {
 
 /// Reads a key, however safe it is. A byte order mark and white space around it are no part of it.
 pub fn read(path: &Path) -> Result<KeyFile, String> {
-    let text = fs::read_to_string(path).map_err(|error| error.to_string())?;
-    let text = text.trim_start_matches('\u{feff}').trim();
+    let text = runtime::text::read_unicode(path).map_err(|error| error.to_string())?;
+    let text = text.trim();
     if text.is_empty() {
         return Err(tr!("it is empty"));
     }

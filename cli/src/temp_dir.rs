@@ -1,30 +1,20 @@
 //! Temporary directories on a real disk.
 
 use crate::cli_error::{CliError, Exit};
-use std::fs::{self, DirBuilder, File};
+use std::fs::{self, File, Permissions};
 use std::io;
-use std::os::unix::fs::DirBuilderExt;
-use std::os::unix::process::CommandExt;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
-
-/// Waits until this process has ended, and deletes the directory `$0`. Nodes that are still stopping
-/// may write there, so it looks again after a while.
-const CLEANUP_SCRIPT: &str =
-    r#"read -r _; until rm -rf "$0" && sleep 1 && [ ! -e "$0" ]; do sleep 0.1; done"#;
 
 /// The type of an in-memory file system, as `statfs` reports it.
 const TMPFS_MAGIC: i64 = 0x0102_1994;
 
-/// A directory that is deleted when this is dropped or the process is killed, unless it should be kept.
+/// A directory that is deleted when this is dropped, unless it should be kept.
 #[derive(Debug)]
 pub struct TempDir {
     path: PathBuf,
-    is_kept: bool,
-    /// A shell that runs [`CLEANUP_SCRIPT`]. Without it, a killed process leaves the directory behind.
-    cleaner: Option<Child>,
-    /// Locked while the directory is in use.
-    _lock: Option<File>,
+    /// Deletes the directory, and is locked until then. None for one that is kept.
+    _scratch: Option<(tempfile::TempDir, File)>,
 }
 
 impl TempDir {
@@ -38,12 +28,8 @@ impl TempDir {
                 continue;
             }
             remove_abandoned(name, parent);
-            let path = parent.join(format!("{name}-{}-{}", std::process::id(), random_suffix()));
-            match create_locked(&path) {
-                Ok(lock) => {
-                    let cleaner = spawn_cleaner(&path);
-                    return Ok(TempDir { path, is_kept: false, cleaner, _lock: Some(lock) });
-                }
+            match create_locked(name, parent) {
+                Ok(scratch) => return Ok(TempDir { path: scratch.0.path().into(), _scratch: Some(scratch) }),
                 Err(error) => errors.push(format!("{}: {error}", parent.display())),
             }
         }
@@ -66,7 +52,7 @@ impl TempDir {
             return Err(CliError::usage(tr!("the directory {place} is not empty", place))
                 .next(tr!("--dir with a new or empty directory")));
         }
-        Ok(TempDir { path: path.to_path_buf(), is_kept: true, cleaner: None, _lock: None })
+        Ok(TempDir { path: path.to_path_buf(), _scratch: None })
     }
 
     pub fn path(&self) -> &Path {
@@ -74,37 +60,18 @@ impl TempDir {
     }
 }
 
-impl Drop for TempDir {
-    fn drop(&mut self) {
-        if !self.is_kept {
-            // A node that is still stopping may write while files are deleted, so this is tried twice.
-            if fs::remove_dir_all(&self.path).is_err() {
-                fs::remove_dir_all(&self.path).ok();
-            }
-        }
-        // The cleaner is no longer needed. If it has ended already, these calls fail.
-        if let Some(cleaner) = &mut self.cleaner {
-            cleaner.kill().ok();
-            cleaner.wait().ok();
-        }
-    }
-}
-
-fn spawn_cleaner(path: &Path) -> Option<Child> {
-    let mut shell = Command::new("sh");
-    // A group of its own, so that Ctrl-C does not end it.
-    shell.args(["-c", CLEANUP_SCRIPT]).arg(path).process_group(0);
-    shell.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().ok()
-}
-
 /// Creates a directory that only this user may read, because it may have people's accounts.
-fn create_locked(path: &Path) -> io::Result<File> {
-    DirBuilder::new().mode(0o700).create(path)?;
-    let lock = File::open(path)?;
+fn create_locked(name: &str, parent: &Path) -> io::Result<(tempfile::TempDir, File)> {
+    let prefix = format!("{name}-");
+    let dir = tempfile::Builder::new()
+        .prefix(&prefix)
+        .permissions(Permissions::from_mode(0o700))
+        .tempdir_in(parent)?;
+    let lock = File::open(dir.path())?;
     // Without locks, old directories are never deleted.
     lock.lock().ok();
     // Another process may have deleted the directory before it was locked.
-    if path.exists() { Ok(lock) } else { create_locked(path) }
+    if dir.path().exists() { Ok((dir, lock)) } else { create_locked(name, parent) }
 }
 
 /// Deletes the directories that killed processes have left.
@@ -124,14 +91,9 @@ fn is_in_memory(path: &Path) -> bool {
     rustix::fs::statfs(path).is_ok_and(|metadata| metadata.f_type == TMPFS_MAGIC)
 }
 
-fn random_suffix() -> String {
-    uuid::Uuid::now_v7().simple().to_string()[24..].to_owned()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::os::unix::fs::PermissionsExt;
 
     #[test]
     fn a_scratch_directory_goes_and_a_kept_one_stays() {

@@ -86,7 +86,7 @@ fn day(text: &str) -> Result<String, String> {
 
 pub async fn run(args: ReconcileArgs) -> Result<Exit, CliError> {
     use v1::reconcile_request::Who;
-    let read = |file| TheirRows::from_reader(file, args.max_rows);
+    let read = |file| TheirRows::from_reader(file, args.max_rows, args.aid_only);
     let theirs = args.theirs.as_deref().map(|path| read_file(path, read)).transpose()?;
     let (who, name) = match (args.institution, args.area.unwrap_or_default()) {
         (Some(code), _) => (Who::Institution(code.clone()), code),

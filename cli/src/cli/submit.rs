@@ -45,7 +45,7 @@ pub struct SubmitArgs {
     #[arg(long, default_value_t = 1_000, value_parser = clap::value_parser!(u16).range(1..=BATCH_MAX as i64))]
     batch: u16,
     /// Change nothing, and show the outcome that each line would have now, without the lines above it
-    #[arg(long = "dry-run", visible_alias = "forecast")]
+    #[arg(long = "dry-run")]
     forecast: bool,
     /// Print an example line for a transaction type, such as settle, and send nothing; all prints one for each
     #[arg(long, value_name = "TYPE")]

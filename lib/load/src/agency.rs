@@ -33,12 +33,9 @@ pub(crate) const MAX_PERSONS_PER_SEARCH: usize = 1_000;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Presence {
     NotEnrolled,
-    /// Nodes before 0.6.0 say no more than that.
     InForce(Option<Present>),
     /// The insurance is stopped or terminated, or the person has died.
     NotInForce(Option<Present>),
-    /// The node is older than the query, so a person of another agency looks like an unknown one.
-    Untold,
 }
 
 impl Presence {
@@ -56,7 +53,7 @@ impl Presence {
     pub fn insurance(self) -> Option<Present> {
         match self {
             Presence::InForce(present) | Presence::NotInForce(present) => present,
-            Presence::NotEnrolled | Presence::Untold => None,
+            Presence::NotEnrolled => None,
         }
     }
 }
@@ -202,15 +199,10 @@ impl Agency {
         let mut presence = Vec::with_capacity(persons.len());
         for persons in persons.chunks(MAX_PERSONS_PER_SEARCH) {
             let ids: Vec<String> = persons.iter().map(Uuid::to_string).collect();
-            let (enrolled, otherwise) = match self.reader().find_enrolled(ids.clone()).await {
-                Err(Error::Rejected { code: tonic::Code::Unimplemented, .. }) => {
-                    (Vec::new(), Presence::Untold)
-                }
-                found => (found?.value, Presence::NotEnrolled),
-            };
+            let enrolled = self.reader().find_enrolled(ids.clone()).await?.value;
             let found: HashMap<&String, Presence> =
                 enrolled.iter().map(|found| (&found.person, Presence::of(found, gaps_end))).collect();
-            presence.extend(ids.iter().map(|id| found.get(id).copied().unwrap_or(otherwise)));
+            presence.extend(ids.iter().map(|id| found.get(id).copied().unwrap_or(Presence::NotEnrolled)));
         }
         Ok(presence)
     }

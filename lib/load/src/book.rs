@@ -12,11 +12,9 @@ pub(crate) mod rejects;
 use crate::documents::{DocumentReader, Rounding};
 use crate::row_limit::{self, RowLimit};
 use cells::{PERSON_COLUMNS, PersonColumns};
-use encoding_rs::Encoding;
 use identity::{OddNumbers, PersonKey};
 use runtime::{CliError, Exit};
 use spreadsheet::naming::BOOK_NAMINGS;
-use spreadsheet::text::detect_utf16;
 use spreadsheet::workbook::is_workbook;
 use spreadsheet::{TableInput, TableReader, TotalRows, read_error};
 use std::fs::{File, Metadata, TryLockError};
@@ -42,20 +40,11 @@ impl FileVersion {
     }
 }
 
-/// The way in which a file was saved.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum FileFormat {
-    Workbook,
-    Utf16(&'static Encoding),
-    /// UTF-8 or GB18030.
-    Bytes,
-}
-
 /// An open file, which can be read several times.
 #[derive(Clone)]
 pub struct Book {
     pub path: PathBuf,
-    pub format: FileFormat,
+    pub(crate) is_workbook: bool,
     file: Arc<File>,
     /// The version of the file when it was opened.
     opened: FileVersion,
@@ -84,16 +73,11 @@ impl Book {
         let metadata = file.metadata().map_err(failed)?;
         let mut head = Vec::new();
         (&file).take(SNIFF_BYTES).read_to_end(&mut head).map_err(failed)?;
-        let format = if is_workbook(&head) {
-            FileFormat::Workbook
-        } else {
-            detect_utf16(&head).map_or(FileFormat::Bytes, FileFormat::Utf16)
-        };
         let file = Arc::new(file);
         let opened = FileVersion::of(&metadata);
         Ok(Book {
             path: path.to_owned(),
-            format,
+            is_workbook: is_workbook(&head),
             file,
             opened,
             key,
@@ -156,7 +140,7 @@ impl Book {
         let mut end = [0; 2];
         let read = self.file.read_exact_at(&mut end, self.opened.bytes.saturating_sub(2));
         read.map_err(|error| self.read_error(error.to_string()))?;
-        if self.format == FileFormat::Workbook || end.iter().any(|byte| b"\r\n".contains(byte)) {
+        if self.is_workbook || end.iter().any(|byte| b"\r\n".contains(byte)) {
             return Ok(());
         }
         let message = tr!("{} ends in the middle of a row; nothing was sent", self.path.display());
@@ -254,16 +238,6 @@ impl BookRows {
     pub fn unknown_headings(&self) -> Vec<String> {
         self.table.unknown_headings()
     }
-
-    /// True if the row is GB18030, false if it is UTF-8, and none if it is ASCII, which is both.
-    pub fn is_gbk(&self) -> Option<bool> {
-        is_gbk(self.table.row())
-    }
-}
-
-fn is_gbk(row: &csv::ByteRecord) -> Option<bool> {
-    let bytes = row.as_slice();
-    if bytes.is_ascii() { None } else { Some(str::from_utf8(bytes).is_err()) }
 }
 
 #[cfg(test)]

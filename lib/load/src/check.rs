@@ -20,8 +20,6 @@ pub struct CheckedFile {
     unreadable: Option<UnreadableAmounts>,
     /// The duplicates, in the order of their lines.
     duplicates: Arc<Vec<Duplicate>>,
-    /// True if most rows with Chinese are GB18030.
-    pub(crate) has_gbk: bool,
     /// For an export, the time at which its oldest row was exported, or else at which the file was written.
     pub(crate) exported_at: Option<SystemTime>,
 }
@@ -71,7 +69,6 @@ impl CheckedFile {
         }
 
         let mut checked = CheckedFile::default();
-        let mut gbk_majority = 0_i64;
         let mut progress = observer.begin_pass(tr!("checking"), None);
         while rows.advance()? {
             checked.count += 1;
@@ -79,11 +76,6 @@ impl CheckedFile {
             let unreadable = |cause| book.read_error(tr!("line {line}: {cause}", rows.line(), cause));
             let exported_at = rows.exported_at().map_err(unreadable)?;
             checked.exported_at = checked.exported_at.into_iter().chain(exported_at).min();
-            match rows.is_gbk() {
-                Some(true) => gbk_majority += 1,
-                Some(false) => gbk_majority -= 1,
-                None => {}
-            }
             checked.add_amount(row_amount::<R>(&rows), rows.line());
             if let Ok(row) = R::read(&rows) {
                 visit(row, rows.line())?;
@@ -93,7 +85,6 @@ impl CheckedFile {
             return Err(book.read_error(tr!("it has the headings, but no row below them")));
         }
 
-        checked.has_gbk = gbk_majority > 0;
         drop(progress);
         book.check_unchanged()?;
 

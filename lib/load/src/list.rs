@@ -7,9 +7,11 @@ use crate::documents::DocumentReader;
 use crate::row_limit::{self, RowLimit};
 use identity::{DocumentFault, IdentityDocument, OddNumbers};
 use spreadsheet::naming::{BOOK_NAMINGS, book_column};
-use spreadsheet::text::{TextReader, decode, is_blank, to_half_width};
+use spreadsheet::text::{TextReader, detect_encoding, is_blank, to_half_width};
 use spreadsheet::workbook::is_workbook;
-use spreadsheet::{RawCell, RowError, TableInput, TableReader, TotalRows, has_header, strip_protection};
+use spreadsheet::{
+    RawCell, RowError, TableInput, TableReader, TotalRows, encoding_of, has_header, strip_protection,
+};
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Chain, Cursor, Read};
 
@@ -83,8 +85,8 @@ impl DocumentList {
                 carried.iter().map(|heading| find_column(&table, heading)).collect::<Result<_, _>>()?;
             Rows::Table(Box::new(table), positions)
         } else {
-            let text = TextReader::new(input).map_err(|error| error.to_string())?;
-            Rows::Lines(Box::new(BufReader::new(text)), 0)
+            let encoding = encoding_of(input.bytes.get_ref().0.get_ref(), &input)?;
+            Rows::Lines(Box::new(BufReader::new(TextReader::new(input, encoding))), 0)
         };
         Ok(DocumentList { rows, limit, documents: DocumentReader::new(odd, None) })
     }
@@ -129,7 +131,9 @@ impl DocumentList {
 
 /// Reads the document in the first line of a text, to look somebody up. It waits for no further line.
 pub fn read_first_line(input: impl Read) -> io::Result<Result<IdentityDocument, DocumentFault>> {
-    let line = next_line(&mut BufReader::new(TextReader::new(input.take(HEAD_BYTES))?))?;
+    let mut input = BufReader::new(input.take(HEAD_BYTES));
+    let encoding = detect_encoding(input.fill_buf()?)?;
+    let line = next_line(&mut BufReader::new(TextReader::new(input, encoding)))?;
     let (kind, number) = split_line(&line.unwrap_or_default());
     Ok(IdentityDocument::parse(&kind, &number, OddNumbers::Admit))
 }
@@ -137,7 +141,7 @@ pub fn read_first_line(input: impl Read) -> io::Result<Result<IdentityDocument, 
 fn next_line(text: &mut impl BufRead) -> io::Result<Option<String>> {
     let mut bytes = Vec::new();
     let read = text.read_until(b'\n', &mut bytes)?;
-    Ok((read > 0).then(|| decode(&bytes).into_owned()))
+    Ok((read > 0).then(|| String::from_utf8_lossy(&bytes).into_owned()))
 }
 
 /// The type and the number in a line. The type is empty if the line has one cell.

@@ -2,7 +2,7 @@
 
 use crate::book::cells::PERSON;
 use crate::book::rejects::RejectsWriter;
-use crate::book::{Book, BookRows, FileFormat};
+use crate::book::{Book, BookRows};
 use crate::check::CheckedFile;
 use crate::observer::Observer;
 use crate::row::ReadRow;
@@ -40,7 +40,7 @@ pub fn write_rejects(
             Some(writer) => writer,
             None => {
                 let file = PartialFile::create(with_suffix(&first_choice, ".part"))?;
-                writer.insert(RejectsWriter::new(file, &rows, checked.has_gbk, checked.exported_at)?)
+                writer.insert(RejectsWriter::new(file, &rows, checked.exported_at)?)
             }
         };
         writer.add(&rows, &reason)?;
@@ -61,10 +61,8 @@ pub fn write_rejects(
 fn rejects_name(book: &Book, number: u32) -> PathBuf {
     let stem = book.path.file_stem().unwrap_or_default().to_string_lossy();
     let stem = stem.split(".rejects").next().unwrap_or_default();
-    let extension = match book.format {
-        FileFormat::Workbook => "xlsx".into(),
-        _ => book.path.extension().map_or("csv".into(), |extension| extension.to_string_lossy()),
-    };
+    let own_extension = book.path.extension().map_or("csv".into(), |extension| extension.to_string_lossy());
+    let extension = if book.is_workbook { "xlsx".into() } else { own_extension };
     let number = if number == 1 { String::new() } else { format!("-{number}") };
     book.path.with_file_name(format!("{stem}.rejects{number}.{extension}"))
 }

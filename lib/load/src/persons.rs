@@ -216,7 +216,6 @@ impl PersonRow {
             {
                 rejected(tr!("the person is between two jobs: load the row with --update"))
             }
-            None if presence == Presence::Untold => Step::Enrol,
             _ if is_in_force && !matches!(presence, Presence::InForce(_)) => Step::Enrol,
             _ => rejected(tr!("the person is insured in another area")),
         };

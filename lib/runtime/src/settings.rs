@@ -6,9 +6,10 @@
 mod syntax;
 pub mod value;
 
-use crate::CliError;
 use crate::text::read_to_string;
+use crate::{CliError, Exit};
 use i18n::tr;
+use rustix::io::Errno;
 use serde::de::DeserializeOwned;
 use std::fmt::Display;
 use std::fs::File;
@@ -32,9 +33,13 @@ impl SettingsFile {
         let name = path.display().to_string();
         match File::open(path).and_then(read_to_string) {
             Ok(text) => Ok(SettingsFile { name, text, check_command }),
-            Err(error) => Err(CliError::usage(tr!("cannot read the settings file {place}", name))
-                .because(error)
-                .next(format!("ls -l {name}"))),
+            Err(error) => {
+                // A service is not started again after wrong settings, but must be when its disk is back.
+                let is_disk_error = Errno::from_io_error(&error) == Some(Errno::IO);
+                let exit = if is_disk_error { Exit::InputOutput } else { Exit::Usage };
+                let message = tr!("cannot read the settings file {place}", name);
+                Err(CliError::new(exit, message).because(error).next(format!("ls -l {name}")))
+            }
         }
     }
 
@@ -96,12 +101,6 @@ fn most_similar<'a>(name: &str, known: &[&'a str]) -> Option<&'a str> {
 /// Creates the error for a setting whose value cannot be used.
 pub fn invalid_value(name: &str, value: impl Display, what: impl Display) -> CliError {
     CliError::usage(tr!("{name} = {}: {what}", name, value, what))
-}
-
-/// Creates the error for a setting that is given under both of its names.
-pub fn given_twice(name: &str, older_name: &str) -> CliError {
-    CliError::usage(tr!("{name} and {older_name} are the same setting", name, older_name))
-        .next(tr!("remove {older_name}", older_name))
 }
 
 #[cfg(test)]

@@ -1,49 +1,87 @@
 //! Decodes text that people have saved or typed, however their program wrote it.
 //!
-//! A file may be UTF-8, UTF-16 or GB18030, with the line ends of Windows, Unix or an old Mac. Values may
-//! have full-width digits, other dashes, and invisible spaces.
+//! A file is UTF-8 or GB18030, or UTF-16 with a byte order mark, and has the line ends of Windows, Unix or an old Mac.
+//! Values may have full-width digits, other dashes, and invisible spaces.
+//!
+//! The encoding is decided once for a file. A single word cannot tell it: the bytes of 状态 in GB18030 are valid UTF-8.
 
-use encoding_rs::{Encoding, GB18030, UTF_16BE, UTF_16LE};
+use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
+use encoding_rs::{Encoding, GB18030, GBK, UTF_8};
 use encoding_rs_io::{DecodeReaderBytes, DecodeReaderBytesBuilder};
+use i18n::tr;
 use std::borrow::Cow;
-use std::cmp::Ordering;
-use std::io::{self, Chain, Cursor, Read};
+use std::io::{self, BufRead, Read};
+use std::path::Path;
 
-/// The beginning of a file by which UTF-16 without a byte order mark is recognized.
-const SNIFF_BYTES: usize = 4 << 10;
+/// The number of lines beyond ASCII that decide the encoding of a text.
+const SAMPLE_LINES: usize = 1_000;
+/// The most bytes of a line that are held at once while the encoding is decided.
+const MAX_SAMPLE_LINE_BYTES: u64 = 16 << 10;
 /// The character with which some programs of DOS end a file.
 const CTRL_Z: char = '\u{1a}';
 
-/// Reads the text of a file. UTF-16 becomes UTF-8, a byte order mark is left out, and each line ends with `\n`.
-/// Characters of GB18030 stay as they are, for [`decode`].
+/// The encoding of a text: that of its byte order mark, or else UTF-8 or GB18030.
+///
+/// # Errors
+/// The text has another encoding, or several.
+pub fn detect_encoding(mut text: impl BufRead) -> io::Result<&'static Encoding> {
+    if let Some((encoding, _)) = Encoding::for_bom(text.fill_buf()?) {
+        return Ok(encoding);
+    }
+    let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
+    let mut sample = Vec::new();
+    let mut line = Vec::new();
+    let mut number = 1;
+    while sample.len() < SAMPLE_LINES
+        && (&mut text).take(MAX_SAMPLE_LINE_BYTES).read_until(b'\n', &mut line)? > 0
+    {
+        if !line.is_ascii() {
+            detector.feed(&line, false);
+            sample.push((number, line.clone()));
+        }
+        number += usize::from(line.ends_with(b"\n"));
+        line.clear();
+    }
+    match detector.guess(Some(b"cn"), Utf8Detection::Allow) {
+        encoding if encoding == UTF_8 => Ok(UTF_8),
+        encoding if encoding == GBK => Ok(GB18030),
+        _ => Err(unknown_encoding(&sample)),
+    }
+}
+
+/// Names the first of these numbered lines that each encoding cannot read.
+fn unknown_encoding(lines: &[(usize, Vec<u8>)]) -> io::Error {
+    let [not_utf8, not_gbk] = [UTF_8, GB18030].map(|encoding| {
+        let wrong = lines.iter().find(|(_, line)| encoding.decode_without_bom_handling(line).1);
+        wrong.map_or(1, |(number, _)| *number)
+    });
+    let message = tr!(
+        "line {not_utf8} is not UTF-8, and line {not_gbk} is not GBK: the file mixes encodings, or a character is cut \
+         in half. Save all of it in one encoding",
+        not_utf8,
+        not_gbk
+    );
+    io::Error::new(io::ErrorKind::InvalidData, message)
+}
+
+/// Reads a text as UTF-8, without a byte order mark, and with `\n` at the end of each line. A text in UTF-8 keeps its
+/// invalid bytes, so that the caller can name their line.
 pub struct TextReader<R: Read> {
-    text: DecodeReaderBytes<Chain<Cursor<Vec<u8>>, R>, Vec<u8>>,
+    text: DecodeReaderBytes<R, Vec<u8>>,
     /// True if the last byte was a carriage return. A line feed after it belongs to the same line end.
     after_carriage_return: bool,
 }
 
 impl<R: Read> TextReader<R> {
-    /// Begins to read. It waits only for the first two bytes, because another program may still be writing the rest.
-    pub fn new(mut file: R) -> io::Result<TextReader<R>> {
-        let mut head = vec![0; SNIFF_BYTES];
-        let mut filled = 0;
-        while filled < 2 {
-            match file.read(&mut head[filled..]) {
-                Ok(0) => break,
-                Ok(read) => filled += read,
-                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-                Err(error) => return Err(error),
-            }
-        }
-        head.truncate(filled);
-
+    /// Reads a text in an encoding, or in that of its byte order mark.
+    pub fn new(file: R, encoding: &'static Encoding) -> TextReader<R> {
         let text = DecodeReaderBytesBuilder::new()
-            .encoding(detect_utf16_without_bom(&head))
+            .encoding(Some(encoding).filter(|encoding| *encoding != UTF_8))
             .bom_override(true)
             .strip_bom(true)
             .utf8_passthru(true)
-            .build(Cursor::new(head).chain(file));
-        Ok(TextReader { text, after_carriage_return: false })
+            .build(file);
+        TextReader { text, after_carriage_return: false }
     }
 }
 
@@ -67,45 +105,20 @@ impl<R: Read> Read for TextReader<R> {
     }
 }
 
-/// The encoding of a file that begins like this, if it is UTF-16.
-pub fn detect_utf16(head: &[u8]) -> Option<&'static Encoding> {
-    match Encoding::for_bom(head) {
-        Some((encoding, _)) if [UTF_16LE, UTF_16BE].contains(&encoding) => Some(encoding),
-        Some(_) => None,
-        None => detect_utf16_without_bom(head),
-    }
-}
-
-/// Recognizes UTF-16 by the zero byte that each of its Latin letters, commas and line ends has.
-fn detect_utf16_without_bom(head: &[u8]) -> Option<&'static Encoding> {
-    let zeros = |first: usize| head.iter().skip(first).step_by(2).filter(|byte| **byte == 0).count();
-    let even = zeros(0);
-    let odd = zeros(1);
-    // A few zeros prove nothing, because programs with fixed columns write one after a text.
-    let min_zeros = head.len() / 20;
-    match even.cmp(&odd) {
-        Ordering::Less if odd > min_zeros => Some(UTF_16LE),
-        Ordering::Greater if even > min_zeros => Some(UTF_16BE),
-        _ => None,
-    }
-}
-
-/// Decodes a line or a cell from UTF-8, or else from GB18030, which programs in China use.
-pub fn decode(bytes: &[u8]) -> Cow<'_, str> {
-    match std::str::from_utf8(bytes) {
-        Ok(text) => Cow::Borrowed(text),
-        Err(_) => {
-            let (text, _has_errors) = GB18030.decode_without_bom_handling(bytes);
-            text
-        }
-    }
-}
-
 /// Reads a whole text.
-pub fn read_to_string(file: impl Read) -> io::Result<String> {
+pub fn read_to_string(mut file: impl Read) -> io::Result<String> {
     let mut bytes = Vec::new();
-    TextReader::new(file)?.read_to_end(&mut bytes)?;
-    Ok(decode(&bytes).trim_end_matches(CTRL_Z).to_owned())
+    file.read_to_end(&mut bytes)?;
+    let text = io::read_to_string(TextReader::new(&bytes[..], detect_encoding(&bytes[..])?))?;
+    Ok(text.trim_end_matches(CTRL_Z).to_owned())
+}
+
+/// Reads a file with a key or a password. It is UTF-8 or has a byte order mark: a wrong guess would give another key.
+pub fn read_unicode(path: &Path) -> io::Result<String> {
+    match UTF_8.decode(&std::fs::read(path)?) {
+        (text, _, false) => Ok(text.into_owned()),
+        (_, _, true) => Err(io::Error::new(io::ErrorKind::InvalidData, tr!("it is not UTF-8"))),
+    }
 }
 
 /// True for invisible characters: spaces of all kinds, control characters, and marks of the encoding and of the direction.
@@ -148,13 +161,24 @@ mod tests {
             GB18030.encode(text).0.into_owned(),
             utf16(&marked, u16::to_le_bytes),
             utf16(&marked, u16::to_be_bytes),
-            utf16(text, u16::to_le_bytes),
-            utf16(text, u16::to_be_bytes),
         ] {
             assert_eq!(read_to_string(&saved[..]).expect("a text"), text, "{saved:?}");
         }
         // A line end may lie between two reads.
-        let parts = Cursor::new("a\r").chain(Cursor::new("\nb\r")).chain(Cursor::new("c"));
-        assert_eq!(read_to_string(parts).expect("a text"), "a\nb\nc");
+        let parts = b"a\r".chain(&b"\nb\r"[..]).chain(&b"c"[..]);
+        assert_eq!(io::read_to_string(TextReader::new(parts, UTF_8)).expect("a text"), "a\nb\nc");
+    }
+
+    #[test]
+    fn a_word_far_down_decides_the_encoding_of_the_headings() {
+        let text = format!("id,状态\n{}2,死亡\n", "1,1\n".repeat(100_000));
+        assert!(read_to_string(&GB18030.encode(&text).0[..]).expect("a text") == text);
+    }
+
+    #[test]
+    fn a_text_in_two_encodings_is_refused_with_their_lines() {
+        let mixed = ["id\n参保人\n".as_bytes(), &GB18030.encode("\n死亡\n").0].concat();
+        let error = read_to_string(&mixed[..]).expect_err("two encodings").to_string();
+        assert!(error.starts_with("line 4 is not UTF-8, and line 2 is not GBK"), "{error}");
     }
 }

@@ -1,7 +1,7 @@
 //! One cell as it was read, with the traces that a spreadsheet has left in it.
 
 use crate::remarks::strip_protection;
-use crate::text::{decode, to_half_width};
+use crate::text::to_half_width;
 use crate::workbook::{DATE_MARKER, MERGED_MARKER, NUMBER_MARKER};
 use std::borrow::Cow;
 
@@ -16,7 +16,7 @@ pub struct RawCell<'a>(Cow<'a, str>);
 impl<'a> RawCell<'a> {
     /// A cell of a row or a heading that a reader has returned as bytes.
     pub fn new(bytes: &'a [u8]) -> RawCell<'a> {
-        RawCell(decode(bytes))
+        RawCell(String::from_utf8_lossy(bytes))
     }
 
     /// The text without markers and protection.

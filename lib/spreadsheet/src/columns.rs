@@ -62,7 +62,7 @@ pub const BOOK: &[Aliases] = &[
     aliases("insurance", &["险种", "险种类型", "险种代码", "参保险种", "insutype"]),
     aliases("area", &["统筹区", "统筹区代码", "统筹区编码"]),
     aliases("poolarea_no", &["统筹区编号"]),
-    aliases("insuplc_admdvs", &["参保地", "参保地医保区划", "医保区划"]),
+    aliases("insuplc_admdvs", &["参保地", "参保地医保区划", "医保区划", "insu_admdvs"]),
     aliases("vali_flag", &["有效标志"]),
     aliases("status", &["参保状态", "人员参保状态", "状态", "psn_insu_stas"]),
     aliases("retired", &["是否退休", "退休", "退休标志"]),
@@ -88,7 +88,7 @@ pub const BOOK: &[Aliases] = &[
     aliases("payment_max", &["每笔上限"]),
     aliases("month_max", &["每月上限"]),
     aliases("accept", &["采纳"]),
-    aliases("exported_at", &["原导出时间"]),
+    aliases("exported_at", &["原导出时间", "导出时间"]),
     aliases("source_line", &["原行号"]),
     aliases("reject_reason", &["未导入原因"]),
 ];

@@ -198,7 +198,7 @@ impl HeaderSearch<'_> {
         }
 
         let mut closest = MissingColumns::default();
-        for layout in self.layouts {
+        for (index, layout) in self.layouts.iter().enumerate() {
             let missing: Vec<&str> =
                 layout.iter().copied().filter(|name| !columns.contains_key(*name)).collect();
             if missing.is_empty() {
@@ -214,7 +214,10 @@ impl HeaderSearch<'_> {
                 });
             }
             let found = layout.len() - missing.len();
-            if found > closest.found {
+            // A layout that extends an earlier one adds optional columns, which nobody has to be told of.
+            let is_extension =
+                self.layouts[..index].iter().any(|earlier| earlier.iter().all(|name| layout.contains(name)));
+            if found > closest.found && !is_extension {
                 let line = lower.position().map_or(0, csv::Position::line);
                 let missing = describe_columns(&missing);
                 closest = MissingColumns {

@@ -41,4 +41,4 @@ pub mod yuan;
 pub use cell::{RawCell, is_scientific_notation, merged_amount_error};
 pub use reader::{RowError, TableReader, TotalRows, read_error, read_file};
 pub use remarks::strip_protection;
-pub use source::{TableInput, has_header, sheet_names};
+pub use source::{TableInput, encoding_of, has_header, sheet_names};

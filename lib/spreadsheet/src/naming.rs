@@ -12,7 +12,8 @@ pub type Naming = fn(&[u8], &[&[&str]]) -> String;
 
 /// The namings of most tables, in the order in which they are tried. Some workbooks have a row of English headings
 /// below the Chinese one, so the English ones come first.
-pub const DEFAULT_NAMINGS: &[Naming] = &[|heading, _| english_part(heading), name_by_chinese];
+pub const DEFAULT_NAMINGS: &[Naming] =
+    &[|heading, _| english_part(&String::from_utf8_lossy(heading)), name_by_chinese];
 
 /// The naming of a province's book. A heading that it does not know gets an empty name.
 pub const BOOK_NAMINGS: &[Naming] = &[|heading, _| book_column(heading).unwrap_or_default().to_owned()];
@@ -77,7 +78,7 @@ pub fn book_column(heading: &[u8]) -> Option<&'static str> {
     // Brackets have units and explanations.
     let heading: String = heading.split(['(', ')']).step_by(2).collect();
     let chinese = heading.trim_end_matches(|character: char| character.is_ascii());
-    let english = english_part(heading.as_bytes());
+    let english = english_part(&heading);
 
     for candidate in [heading.as_str(), chinese, &english] {
         let candidate = with_usual_words(without_separators(candidate));

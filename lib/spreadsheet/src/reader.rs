@@ -10,10 +10,11 @@ use crate::naming::{DEFAULT_NAMINGS, Naming};
 use crate::remarks::{is_note, is_total, named_unit, other_unit, other_unit_error, strip_protection};
 use crate::sheet::{Cell, Column, ColumnType, csv_io_error, text};
 use crate::source::{self, CsvSource, OpenTable, TableInput};
-use crate::text::{decode, english_part, to_half_width};
+use crate::text::{english_part, to_half_width};
 use crate::workbook::{UNCALCULATED, cell_name};
 use crate::yuan;
 use csv::ByteRecord;
+use encoding_rs::Encoding;
 use runtime::CliError;
 use std::borrow::Cow;
 use std::fs::File;
@@ -26,6 +27,7 @@ pub struct TableReader<R: Read> {
     rows: csv::Reader<Chain<CsvSource<R>, &'static [u8]>>,
     /// The name of the sheet, if the file is a workbook.
     sheet: Option<String>,
+    encoding: Option<&'static Encoding>,
     header: Header,
     /// The current row.
     record: ByteRecord,
@@ -77,10 +79,17 @@ impl<R: TableInput> TableReader<R> {
 
     /// Opens a table whose headings are turned into names in other ways.
     pub fn open_with(file: R, layouts: &[&[&str]], namings: &[Naming]) -> Result<TableReader<R>, String> {
-        let OpenTable { csv, header, sheet } = source::open(file, layouts, namings)?;
+        let OpenTable { csv, header, sheet, encoding } = source::open(file, layouts, namings)?;
         let rows = csv_reader(csv.chain(&b"\n"[..]), header.delimiter);
-        let mut reader =
-            TableReader { rows, sheet, header, record: ByteRecord::new(), in_notes: false, nulls: &[] };
+        let mut reader = TableReader {
+            rows,
+            sheet,
+            encoding,
+            header,
+            record: ByteRecord::new(),
+            in_notes: false,
+            nulls: &[],
+        };
         reader.skip_header()?;
         Ok(reader)
     }
@@ -105,7 +114,9 @@ impl<R: Read> TableReader<R> {
     /// Refuses a header in which any heading names another unit than yuan, or a known column appears twice. A reader
     /// of optional columns needs this, because opening a table checks only those of its layout.
     pub fn check_all_headings(&self) -> Result<(), String> {
-        if let Some(unit) = self.headings().iter().find_map(|heading| other_unit(&decode(heading))) {
+        if let Some(unit) =
+            self.headings().iter().find_map(|heading| other_unit(&String::from_utf8_lossy(heading)))
+        {
             return Err(other_unit_error(unit));
         }
         let names = self.names();
@@ -131,6 +142,11 @@ impl<R: Read> TableReader<R> {
     /// The name of each column. It is empty if the naming does not know the heading.
     pub fn names(&self) -> &[String] {
         &self.header.names
+    }
+
+    /// The encoding of the file. None for a workbook.
+    pub fn encoding(&self) -> Option<&'static Encoding> {
+        self.encoding
     }
 
     /// The character between the cells of the file.
@@ -172,7 +188,7 @@ impl<R: Read> TableReader<R> {
     fn label(&self, name: &str) -> String {
         let position = self.header.columns.get(name).copied().flatten();
         let heading = position.and_then(|position| self.headings().get(position)).unwrap_or_default();
-        let is_chinese = !heading.is_empty() && english_part(heading).is_empty();
+        let is_chinese = !heading.is_empty() && english_part(&String::from_utf8_lossy(heading)).is_empty();
         if is_chinese { self.heading(name) } else { name.to_owned() }
     }
 }
@@ -205,7 +221,7 @@ impl<R: Read> TableReader<R> {
 
     /// True if the current row has the word "total", and no id in any of these columns.
     pub fn is_total_row(&self, id_columns: &[&str], form: TotalRows) -> bool {
-        let says_total = |cell: &[u8]| is_total(&decode(cell));
+        let says_total = |cell: &[u8]| is_total(&String::from_utf8_lossy(cell));
         let is_no_id = |cell: RawCell<'_>| {
             let text = match form {
                 TotalRows::Plain => cell.text(),
@@ -240,7 +256,13 @@ impl<R: Read> TableReader<R> {
         // In a sheet, no stray comma can shift a cell. So cells to the right of the table are no part of it.
         let width = self.headings().len();
         let max_cells = if self.sheet.is_some() { width } else { usize::MAX };
-        let texts: Vec<Cow<'_, str>> = self.record.iter().take(max_cells).map(decode).collect();
+        let texts: Result<Vec<&str>, _> = self.record.iter().take(max_cells).map(str::from_utf8).collect();
+        let texts = texts.map_err(|_| {
+            tr!(
+                "line {line} is not UTF-8, unlike the lines above it: save the whole file in one encoding",
+                self.line()
+            )
+        })?;
         let cells = texts.iter().map(|text| strip_protection(text)).enumerate();
         let (positions, cells): (Vec<usize>, Vec<&str>) = cells.filter(|(_, cell)| !cell.is_empty()).unzip();
 
@@ -266,7 +288,7 @@ impl<R: Read> TableReader<R> {
     fn check_unit(&self, is_remark: impl Fn(usize) -> bool) -> Result<(), String> {
         for (position, cell) in self.record.iter().enumerate() {
             let unit = if is_remark(position) {
-                other_unit(&decode(cell))
+                other_unit(&String::from_utf8_lossy(cell))
             } else if cell.is_ascii() {
                 None
             } else {

@@ -60,6 +60,8 @@ pub fn is_note(cells: &[&str], follows_note: bool) -> bool {
     let is_remark = |pair: &[&str]| is_words(pair[1]) || pair[0].ends_with([':', '：']);
     match cells {
         [only] if is_row_count(only) => true,
+        // The client of a database underlines the headings.
+        [_, ..] if cells.iter().all(|cell| cell.len() > 1 && cell.bytes().all(|byte| byte == b'-')) => true,
         [only] if follows_note && is_words(only) => true,
         [first, ..] => has_note_label(first) && cells.windows(2).all(is_remark),
         [] => false,

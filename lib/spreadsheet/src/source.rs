@@ -3,11 +3,12 @@
 use crate::continuation::continues_table;
 use crate::header::{HEAD_BYTES, Header, find_sheet};
 use crate::naming::Naming;
-use crate::text::{TextReader, decode, is_blank};
-use crate::workbook::{SheetCsv, Workbook, is_workbook};
+use crate::text::{TextReader, detect_encoding, is_blank};
+use crate::workbook::{FileCursor, SheetCsv, Workbook, is_workbook};
+use encoding_rs::Encoding;
 use rustix::fs::{MemfdFlags, memfd_create};
 use std::fs::File;
-use std::io::{self, Chain, Cursor, Read};
+use std::io::{self, BufReader, Chain, Cursor, Read};
 
 /// The bytes of a table.
 pub trait TableInput: Read {
@@ -49,6 +50,8 @@ pub struct OpenTable<R: Read> {
     pub header: Header,
     /// The name of the sheet, if the file is a workbook.
     pub sheet: Option<String>,
+    /// The encoding of the file, if it is a text.
+    pub encoding: Option<&'static Encoding>,
 }
 
 /// Opens the table that has all columns of one of these layouts.
@@ -63,22 +66,35 @@ pub fn open<R: TableInput>(
         let (tab, header) = find_sheet(&workbook, layouts, namings)?;
         check_whole(&workbook, tab, &header)?;
         let csv = CsvSource::Sheet(Box::new(workbook.sheet_csv(tab)?));
-        return Ok(OpenTable { csv, header, sheet: Some(workbook.tabs[tab].name.clone()) });
+        return Ok(OpenTable { csv, header, sheet: Some(workbook.tabs[tab].name.clone()), encoding: None });
     }
 
-    let mut text = TextReader::new(Cursor::new(start).chain(file)).map_err(|error| error.to_string())?;
+    let encoding = encoding_of(&start, &file)?;
+    let mut text = TextReader::new(Cursor::new(start).chain(file), encoding);
     let head = read_head(&mut text)?;
     let header = Header::find(&head, layouts, namings).map_err(|missing| {
-        match decode(&head).trim_start_matches(is_blank).chars().next() {
+        match String::from_utf8_lossy(&head).trim_start_matches(is_blank).chars().next() {
             None => tr!("it is empty"),
             Some('<') => {
                 tr!("it is a web page, not a table: open it in a spreadsheet, and save it as xlsx or csv")
+            }
+            Some(_) if head.iter().filter(|byte| **byte == 0).count() > head.len() / 4 => {
+                tr!("it is no text, or UTF-16 without a byte order mark: save it as UTF-8")
             }
             Some(_) => missing.message,
         }
     })?;
     let csv = CsvSource::Text(Box::new(Cursor::new(head).chain(text)));
-    Ok(OpenTable { csv, header, sheet: None })
+    Ok(OpenTable { csv, header, sheet: None, encoding: Some(encoding) })
+}
+
+/// The encoding of a text whose first bytes were read already. That of a pipe is decided by those alone.
+pub fn encoding_of(start: &[u8], rest: &impl TableInput) -> Result<&'static Encoding, String> {
+    let encoding = match rest.file() {
+        Some(file) => FileCursor::new(file).and_then(|file| detect_encoding(BufReader::new(file))),
+        None => detect_encoding(start),
+    };
+    encoding.map_err(|error| error.to_string())
 }
 
 /// Refuses a table that goes on, without its headings, on another visible sheet.
@@ -108,7 +124,7 @@ pub fn has_header(
 ) -> Result<bool, String> {
     let start = read_head(&mut file)?;
     if !is_workbook(&start) {
-        let mut text = TextReader::new(&start[..]).map_err(|error| error.to_string())?;
+        let mut text = TextReader::new(&start[..], encoding_of(&start, &file)?);
         return Ok(Header::find(&read_head(&mut text)?, layouts, namings).is_ok());
     }
     let workbook = open_workbook(&start, file)?;

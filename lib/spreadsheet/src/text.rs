@@ -1,20 +1,34 @@
-//! Parses days, months and bilingual words, however people have typed them.
+//! Parses days, times, months and bilingual words, however people have typed them.
 //!
 //! The decoding of files and characters comes from [`runtime::text`], and is exported here as well.
 
-pub use runtime::text::{TextReader, decode, detect_utf16, is_blank, read_to_string, to_half_width};
+use jiff::Timestamp;
+use jiff::civil::Date;
+use jiff::fmt::temporal::Pieces;
+use jiff::tz::{self, Offset};
+pub use runtime::text::{TextReader, detect_encoding, is_blank, read_to_string, to_half_width};
 
-/// The English part of a text, in lower case. It follows the Chinese part and a space, so it is found in any encoding.
-/// The space matters, because in GBK the last byte of a character may look like a letter.
-pub fn english_part(text: &[u8]) -> String {
-    let english = match text.iter().rposition(|byte| !byte.is_ascii()) {
+/// The offset of the times that have none.
+pub const BEIJING: Offset = tz::offset(8);
+
+/// The English part of a text, in lower case. It follows the Chinese part and a space.
+pub fn english_part(text: &str) -> String {
+    let english = match text.rsplit_once(|character: char| !character.is_ascii()) {
         None => text,
-        Some(last_chinese) => match text[last_chinese..].iter().position(|byte| *byte == b' ') {
-            Some(space) => &text[last_chinese + space..],
-            None => &[],
-        },
+        Some((_, rest)) => rest.split_once(' ').unwrap_or_default().1,
     };
-    String::from_utf8_lossy(english).trim().to_ascii_lowercase()
+    english.trim().to_ascii_lowercase()
+}
+
+/// Parses a day as [`parse_day`] does, with a time and perhaps an offset: `2026/10/3 9:15`, `2026-10-03 01:15:00+00`.
+pub fn parse_time(text: &str) -> Option<Timestamp> {
+    let (day, time) = text.trim().split_once([' ', 'T'])?;
+    // Spreadsheets write the hour without a zero, and databases a space before the offset.
+    let (hour, rest) = time.split_once(':')?;
+    let text = format!("{}T{hour:0>2}:{}", parse_day(day)?, rest.replace(" +", "+").replace(" -", "-"));
+    let pieces = Pieces::parse(&text).ok()?;
+    let offset = pieces.to_numeric_offset().unwrap_or(BEIJING);
+    offset.to_timestamp(pieces.date().to_datetime(pieces.time()?)).ok()
 }
 
 /// Parses a day that is written with the year first, and returns it as `2026-12-01`. Any other order is ambiguous, and
@@ -33,11 +47,8 @@ pub fn parse_day(text: &str) -> Option<String> {
         return None;
     }
 
-    let month: u8 = month.digits.parse().ok()?;
-    let day: u8 = day.digits.parse().ok()?;
-    let year: i32 = year.digits.parse().ok().filter(|year| *year >= 1970)?;
-    time::Date::from_calendar_date(year, month.try_into().ok()?, day).ok()?;
-    Some(format!("{year}-{month:02}-{day:02}"))
+    let year = year.digits.parse().ok().filter(|year| *year >= 1970)?;
+    Some(Date::new(year, month.digits.parse().ok()?, day.digits.parse().ok()?).ok()?.to_string())
 }
 
 /// Parses a month that is written with the year first, and returns it as `2026-10`.
@@ -104,6 +115,25 @@ mod tests {
                 .map(|read| format!("{read:?}"))
                 .map_err(|error| error.to_string())
         });
+    }
+
+    #[test]
+    fn a_time_keeps_its_offset_and_is_that_of_beijing_without_one() {
+        let time = |text| parse_time(text).map(|time| time.to_string());
+        for text in [
+            "2026-10-03 09:15:00",
+            "2026-10-03T09:15",
+            "2026/10/3 9:15",
+            "2026-10-03 09:15:00.000",
+            "2026-10-03 01:15:00+00",
+            "2026-10-03T01:15:00Z",
+            "2026-10-02 20:15:00 -05:00",
+        ] {
+            assert_eq!(time(text).as_deref(), Some("2026-10-03T01:15:00Z"), "{text}");
+        }
+        for text in ["2026-10-03", "2026-10-03 9:15 PM", "2026-10-03 09:15:00 EST", "2026-10-03 25:00"] {
+            assert_eq!(time(text), None, "{text}");
+        }
     }
 
     #[test]

@@ -9,14 +9,17 @@ mod in_memory;
 mod xlsx;
 
 use crate::text::is_blank;
+pub(crate) use archive::FileCursor;
 use calamine::ExcelDateTime;
 use std::fs::File;
 use std::io::{self, Cursor, Read};
 use std::iter::Peekable;
 use xlsx::Xlsx;
 
-/// The first bytes of `xlsx` and `xls` files.
-const MAGIC_BYTES: [&[u8]; 2] = [b"PK\x03\x04", b"\xd0\xcf\x11\xe0"];
+/// The first bytes of the formats xlsx, xlsb and ods.
+const ZIP_MAGIC: &[u8] = b"PK\x03\x04";
+/// The first bytes of the format xls, and of an xlsx file with a password.
+const OLE_MAGIC: &[u8] = b"\xd0\xcf\x11\xe0";
 /// The number of columns that are read. A cell further to the right was filled by accident.
 const MAX_COLUMNS: u32 = 1_024;
 
@@ -31,7 +34,7 @@ pub const UNCALCULATED: &str = "\u{4}#N/A";
 
 /// True for the beginning of a workbook.
 pub fn is_workbook(head: &[u8]) -> bool {
-    MAGIC_BYTES.iter().any(|start| head.starts_with(start))
+    head.starts_with(ZIP_MAGIC) || head.starts_with(OLE_MAGIC)
 }
 
 /// A sheet as its tab shows it.
@@ -89,8 +92,12 @@ impl Workbook {
     /// # Errors
     /// The file is damaged, is too large, or has a password.
     pub fn open(file: File) -> Result<Workbook, String> {
-        let file = archive::FileCursor::new(file).map_err(|error| error.to_string())?;
-        Ok(match Xlsx::open(file.clone())? {
+        let file = FileCursor::new(file).map_err(|error| error.to_string())?;
+        // An xls file may hold a zip archive too, with its theme.
+        let mut magic = [0; ZIP_MAGIC.len()];
+        file.clone().read_exact(&mut magic).map_err(|_| damaged())?;
+        let xlsx = if magic == ZIP_MAGIC { Xlsx::open(file.clone())? } else { None };
+        Ok(match xlsx {
             Some((tabs, xlsx)) => Workbook { tabs, sheets: Sheets::Xlsx(xlsx) },
             None => {
                 let (tabs, sheets) = in_memory::read(file)?.into_iter().unzip();

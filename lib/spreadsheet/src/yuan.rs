@@ -115,8 +115,7 @@ pub fn parse_lenient(input: &str) -> Option<i128> {
         ["RMB", "CNY", "人民币"].iter().find_map(|code| text.strip_prefix(code)).filter(|_| !has_symbol);
     text = code.unwrap_or(text).trim_start();
     negative = negative || strip_sign(&mut text, &['-']);
-    // The bytes of 元 in GB18030 are another letter in UTF-8.
-    text = text.strip_suffix(['元', 'Ԫ']).unwrap_or(text).trim_end();
+    text = text.strip_suffix('元').unwrap_or(text).trim_end();
     if text.is_empty() && negative && bracketed.is_none() {
         return Some(0);
     }
@@ -124,7 +123,10 @@ pub fn parse_lenient(input: &str) -> Option<i128> {
         negative = true;
         text = before.trim_end();
     }
-    let fen = parse(text).or_else(|| parse_calculated(text))?;
+    // Oracle leaves out the zero before the point.
+    let with_zero =
+        || parse(&format!("0.{}", text.strip_prefix('.').filter(|decimals| !decimals.is_empty())?));
+    let fen = parse(text).or_else(with_zero).or_else(|| parse_calculated(text))?;
     if !negative {
         return Some(fen);
     }

@@ -2,6 +2,7 @@
 
 use crate::provider;
 use crate::verifier::Verifier;
+use encoding_rs::Encoding;
 use i18n::{Message, message};
 use rustls::ClientConfig;
 use rustls::pki_types::pem::PemObject;
@@ -42,7 +43,10 @@ pub fn client_config(ca_file: &Path, identity: Option<Identity<'_>>) -> Result<C
 pub(crate) fn read(file: &Path) -> Result<Vec<u8>, Message> {
     let bytes = std::fs::read(file)
         .map_err(|error| message!("cannot read {file}: {error}", file.display(), error))?;
-    Ok(bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes).to_vec())
+    Ok(match Encoding::for_bom(&bytes) {
+        Some((encoding, _)) => encoding.decode(&bytes).0.into_owned().into_bytes(),
+        None => bytes,
+    })
 }
 
 /// The certificates in a file. There is at least one.

@@ -10,7 +10,6 @@ use client::proof::tree::sha256;
 use client::trust::Name;
 use files::io_error;
 use node::trust::issue::{self, DAY, from_now};
-use std::fs;
 use std::path::{Path, PathBuf};
 
 pub(super) fn sign(folder: &Path, ca: &Path, days: u32) -> Result<(), CliError> {
@@ -80,8 +79,8 @@ fn check_line(folder: &Path, line: &str) -> Result<(PathBuf, Name), CliError> {
 
 /// Reads a text, also after it has passed through Windows.
 fn read(path: &Path) -> Result<String, CliError> {
-    let text = fs::read_to_string(path).map_err(|error| io_error("read", path, &error))?;
-    Ok(text.trim_start_matches('\u{feff}').replace("\r\n", "\n"))
+    let text = runtime::text::read_unicode(path).map_err(|error| io_error("read", path, &error))?;
+    Ok(text.replace("\r\n", "\n"))
 }
 
 fn digest(text: &str) -> String {
@@ -105,7 +104,7 @@ mod tests {
             )
         });
         let sign_with = |second: &str| {
-            fs::write(batch.join("requests.txt"), lines[0].clone() + second).expect("written");
+            std::fs::write(batch.join("requests.txt"), lines[0].clone() + second).expect("written");
             sign(&batch, &ca, 1).map_err(|error| error.exit)
         };
         assert_eq!(sign_with(&lines[1].replace("b.csr", "a.csr")), Err(8), "another key");

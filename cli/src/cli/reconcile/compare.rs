@@ -11,6 +11,7 @@ use spreadsheet::{TableInput, TableReader};
 
 /// The columns with amounts, in the order of [`Parts::to_array`].
 pub const AMOUNT_COLUMNS: [&str; 4] = ["psn_part_amt", "acct_pay", "acct_mulaid_pay", "psn_cash_pay"];
+const AID_COLUMN: &str = AMOUNT_COLUMNS[2];
 
 /// A personal share and its parts, in fen.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -200,16 +201,26 @@ impl TheirRow {
         Parts::from_array(self.parts.map(i128::from))
     }
 
-    /// Reads the current row, whose id is in the column `named`.
-    fn read(reader: &TableReader<impl TableInput>, id_column: &str) -> Result<TheirRow, String> {
+    /// Reads the current row, whose id is in `id_column`.
+    fn read(
+        reader: &TableReader<impl TableInput>,
+        id_column: &str,
+        aid_only: bool,
+    ) -> Result<TheirRow, String> {
         let id = reader.id(id_column)?;
-        let mut parts = [0; 4];
-        for (part, column) in parts.iter_mut().zip(AMOUNT_COLUMNS) {
-            *part = reader.fen(column)?;
-            if part.abs() > yuan::MAX_NUMERIC_FEN {
-                return Err(reader.invalid_cell_error(column, &tr!("amount such as 1,234.50")));
-            }
-        }
+        let fen = |column| match reader.fen(column)? {
+            fen if fen.abs() <= yuan::MAX_NUMERIC_FEN => Ok(fen),
+            _ => Err(reader.invalid_cell_error(column, &tr!("amount such as 1,234.50"))),
+        };
+        let parts = if aid_only {
+            let aid = fen(AID_COLUMN)?;
+            // A row without aid is not compared, but its sign shows how the file writes refunds.
+            let others = ["psn_part_amt", "medfee_sumamt", "acct_pay"].into_iter().flat_map(fen);
+            [[aid].into_iter().chain(others).find(|fen| *fen != 0).unwrap_or(0), 0, aid, 0]
+        } else {
+            let [amount, account, aid, cash] = AMOUNT_COLUMNS.map(fen);
+            [amount?, account?, aid?, cash?]
+        };
         if !is_id(id_column, &id) {
             let expected = tr!("id such as 1311-0: keep the column as text");
             return Err(reader.invalid_cell_error(id_column, &expected));
@@ -242,12 +253,14 @@ impl TheirRow {
 }
 
 impl TheirRows {
-    /// Reads a table of at most `max_rows` rows. An error describes the problem.
-    pub fn from_reader(file: impl TableInput, max_rows: usize) -> Result<TheirRows, String> {
-        let mut layouts = ID_COLUMNS.map(|name| [&[name], &AMOUNT_COLUMNS[..]].concat()).to_vec();
+    /// Reads a table of at most `max_rows` rows, which needs only the amounts that are compared. An error describes the
+    /// problem.
+    pub fn from_reader(file: impl TableInput, max_rows: usize, aid_only: bool) -> Result<TheirRows, String> {
+        let amounts: &[&str] = if aid_only { &[AID_COLUMN] } else { &AMOUNT_COLUMNS };
+        let mut layouts = ID_COLUMNS.map(|name| [&[name], amounts].concat()).to_vec();
         // A Chinese heading is known only if one of the layouts has its column.
         let optional = [REFUND_COLUMN, ORIGINAL_COLUMN, INSTITUTION_COLUMN, family_aid::COLUMN];
-        layouts.push([&layouts[0][..], &optional].concat());
+        layouts.push([&layouts[0][..], &AMOUNT_COLUMNS, &optional].concat());
         let mut reader =
             TableReader::open_export(file, &layouts.iter().map(Vec::as_slice).collect::<Vec<_>>())?;
         let id_column = ID_COLUMNS.into_iter().find(|name| reader.has(name)).unwrap_or(ID_COLUMNS[0]);
@@ -259,10 +272,7 @@ impl TheirRows {
                     max_rows
                 ));
             }
-            rows.push(TheirRow::read(&reader, id_column)?);
-        }
-        if rows.is_empty() {
-            return Err(tr!("it has the headings, but no row below them"));
+            rows.push(TheirRow::read(&reader, id_column, aid_only)?);
         }
         // Platforms flag the cancelled settlement, too. So in a file with signs, only a further row of a bill is a refund.
         let has_signs = rows.iter().any(|row| row.is_flagged && row.parts[0] < 0);

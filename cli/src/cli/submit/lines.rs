@@ -5,8 +5,9 @@ use crate::json;
 use client::v1::Transaction;
 use client::v1::transaction::Call;
 use client::{Prepared, RequestId};
+use encoding_rs::UTF_8;
 use node::wire::json::Malformed;
-use spreadsheet::text::{TextReader, decode, is_blank};
+use spreadsheet::text::{TextReader, is_blank};
 use std::io::{self, BufRead, BufReader, Read};
 use tokio::sync::mpsc;
 
@@ -61,7 +62,7 @@ pub enum MissingIds {
 /// Reads all lines. Ends early if the receiver is gone.
 pub fn read(input: impl Read, missing_ids: MissingIds, sender: &mpsc::Sender<InputLine>) -> io::Result<()> {
     let mut keys = LineKeys::default();
-    let mut input = BufReader::with_capacity(READ_BUFFER_BYTES, TextReader::new(input)?);
+    let mut input = BufReader::with_capacity(READ_BUFFER_BYTES, TextReader::new(input, UTF_8));
     let mut bytes = Vec::new();
     for number in 1.. {
         bytes.clear();
@@ -77,7 +78,7 @@ pub fn read(input: impl Read, missing_ids: MissingIds, sender: &mpsc::Sender<Inp
             }
             malformed(format!("the line is longer than {MAX_LINE_BYTES} bytes"))
         } else {
-            match decode(&bytes).trim_matches(is_blank) {
+            match String::from_utf8_lossy(&bytes).trim_matches(is_blank) {
                 // Empty lines are skipped, but they count for the line numbers.
                 "" => continue,
                 text if text.contains(char::REPLACEMENT_CHARACTER) => {
@@ -173,6 +174,9 @@ mod tests {
                 .into_iter()
                 .map(|line| line.request.map(|line| line.transaction));
             let read: Vec<_> = read.collect();
+            if let Some(Err(error)) = read.first() {
+                return Err(error.problem.clone());
+            }
             if read.is_empty() { Err("there is no line".into()) } else { Ok(format!("{read:?}")) }
         });
     }

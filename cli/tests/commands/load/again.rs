@@ -59,8 +59,13 @@ async fn a_copy_of_an_old_export_ends_no_new_relation() {
     let now = prost_types::Timestamp::from(SystemTime::now());
     secured.load_saved(0, &format!("certno,status,exported_at\nTEST-2,terminated,{now}\n")).await.done("");
     assert_eq!(secured.facts("TEST-2").await, "310 320500 Terminated");
-    let dated = "certno,status,exported_at\nTEST-2,normal,2026-01-05 02:00:00\n";
+    let dated = "certno,status,导出时间\nTEST-2,normal,2026-01-05 02:00:00\n";
     secured.load_saved(0, dated).await.failed(8, "is older than your last export");
+    let minutes_ago = prost_types::Timestamp::from(SystemTime::now() - std::time::Duration::from_secs(600));
+    let dated = format!("certno,status,exported_at\nTEST-1,terminated,{minutes_ago}\n");
+    secured.load_saved(0, &dated).await.failed(8, "is older than your last export");
+    let dated = "certno,status,exported_at\nTEST-1,terminated,2098-01-05 02:00:00\n";
+    secured.load_saved(0, dated).await.failed(8, "lies in the future");
     secured.cluster.node.shutdown().await;
 }
 

@@ -296,7 +296,9 @@ async fn yesterdays_export_does_not_undo_todays() {
     load("正常", 24).await.failed(8, "is older than your last export");
     assert_eq!(secured.facts("TEST-1").await, "310 320500 Stopped");
     load("停保", 24).await.done("");
-    load("正常", 1).await.done("");
+    // The morning's export must not undo that of noon.
+    load("正常", 3).await.failed(8, "is older than your last export");
+    load("正常", 0).await.done("");
     assert_eq!(secured.facts("TEST-1").await, "310 320500 Normal");
     secured.cluster.node.shutdown().await;
 }

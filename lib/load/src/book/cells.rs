@@ -152,9 +152,7 @@ pub(crate) fn is_intact(cell: &RawCell<'_>) -> bool {
 
 /// Parses an amount within the limits of the ledger.
 fn parse_fen(text: &str) -> Option<i64> {
-    // Oracle leaves out the zero before the point.
-    let with_zero = || yuan::parse_lenient(&format!("0.{}", text.strip_prefix('.')?));
-    let fen = i64::try_from(yuan::parse_lenient(text).or_else(with_zero)?).ok()?;
+    let fen = i64::try_from(yuan::parse_lenient(text)?).ok()?;
     Fen::new(fen.unsigned_abs())?;
     Some(fen)
 }

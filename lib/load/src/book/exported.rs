@@ -3,6 +3,7 @@
 
 use super::BookRows;
 use prost_types::Timestamp;
+use spreadsheet::text::parse_time;
 use std::time::SystemTime;
 
 pub(crate) const COLUMN: &str = "exported_at";
@@ -18,9 +19,11 @@ impl BookRows {
         if self.text(COLUMN).is_empty() {
             return Ok(None);
         }
+        // A workbook shows midnight as a day.
         let parse = |text: &str| {
-            let time = format!("{text}+08:00").parse().or_else(|_| text.parse::<Timestamp>());
-            SystemTime::try_from(time.ok()?).ok()
+            parse_time(text)
+                .or_else(|| parse_time(&format!("{text} 00:00")))
+                .and_then(|time| time.try_into().ok())
         };
         self.value(COLUMN, || tr!("a time such as 2027-01-05 02:00:00"), parse).map(Some)
     }

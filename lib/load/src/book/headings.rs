@@ -2,6 +2,8 @@
 //! say something else: nobody has died, everybody is insured, or aid has no limit.
 
 use super::BookRows;
+use encoding_rs::GB18030;
+use spreadsheet::naming::book_column;
 
 /// An optional column whose absence does harm.
 struct Optional {
@@ -31,6 +33,23 @@ const OPTIONAL: &[Optional] = &[
 impl BookRows {
     /// Fails if the file lacks such a column, and has an unknown heading that may stand for it.
     pub(crate) fn check_unread_headings(&self) -> Result<(), String> {
+        // A file with hardly any Chinese is valid in both encodings, and may have been read in the wrong one.
+        for heading in self.unknown_headings() {
+            let readings = [
+                GB18030.decode(heading.as_bytes()).0.as_bytes().to_vec(),
+                GB18030.encode(&heading).0.to_vec(),
+            ];
+            if let Some(name) =
+                readings.iter().find_map(|reading| book_column(reading)).filter(|name| !self.has(name))
+            {
+                return Err(tr!(
+                    "the heading {heading:?} is in another encoding. Name it {name}, or save the file as UTF-8",
+                    heading,
+                    name
+                ));
+            }
+        }
+
         let is_lacking = |column: &&Optional| {
             !self.has(column.name) && self.book.layouts.iter().any(|layout| layout.contains(&column.beside))
         };

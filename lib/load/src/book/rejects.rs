@@ -1,13 +1,12 @@
 //! Writes the rejected rows of a book in the format of its file, each with its line and the reason.
 
-use super::{BookRows, FileFormat, exported, is_gbk};
-use encoding_rs::{GB18030, UTF_16BE};
+use super::{BookRows, exported};
+use encoding_rs::{Encoding, GB18030, UTF_16BE, UTF_16LE};
 use files::{PartialFile, folder_of};
 use runtime::CliError;
 use rust_xlsxwriter::{DocProperties, ExcelDateTime, Format, Workbook, XlsxError};
 use spreadsheet::sheet::BYTE_ORDER_MARK;
 use spreadsheet::strip_protection;
-use spreadsheet::text::decode;
 use spreadsheet::workbook::{MERGED_MARKER, NUMBER_MARKER};
 use spreadsheet::xlsx_errors::catch_workbook_errors;
 use std::borrow::Cow;
@@ -28,8 +27,8 @@ const AMOUNT_COLUMNS: [&str; 4] = ["amount", "balance", "frozen", "quota"];
 /// The file of rejected rows, while it is written.
 pub struct RejectsWriter {
     file: PartialFile,
-    format: FileFormat,
-    is_gbk: bool,
+    /// The encoding of the book. None for a workbook.
+    encoding: Option<&'static Encoding>,
     /// The cell for the time of the export, if that column is added.
     exported_at: Option<String>,
     /// The workbook, if the file is one.
@@ -38,29 +37,26 @@ pub struct RejectsWriter {
 }
 
 impl RejectsWriter {
-    /// Writes the headings. `has_gbk` is true if most rows with Chinese are GB18030.
+    /// Writes the headings.
     pub fn new(
         file: PartialFile,
         rows: &BookRows,
-        has_gbk: bool,
         exported_at: Option<SystemTime>,
     ) -> Result<RejectsWriter, CliError> {
         let headings = rows.table.headings();
-        let format = rows.book.format;
-        let is_gbk = is_gbk(headings).unwrap_or(has_gbk);
+        let encoding = rows.table.encoding();
         let exported_at = exported_at.filter(|_| !rows.has(exported::COLUMN)).map(exported::format);
-        let mut rejects =
-            RejectsWriter { file, format, is_gbk, exported_at, workbook: Workbook::new(), rows: 0 };
-        match format {
-            FileFormat::Workbook => catch_workbook_errors(&rejects.file.path, || {
+        let mut rejects = RejectsWriter { file, encoding, exported_at, workbook: Workbook::new(), rows: 0 };
+        match encoding {
+            None => catch_workbook_errors(&rejects.file.path, || {
                 rejects
                     .workbook
                     .set_tempdir(folder_of(&rejects.file.path))?
                     .add_worksheet_with_constant_memory()?;
                 Ok(())
             })?,
-            FileFormat::Bytes if is_gbk => {}
-            FileFormat::Bytes | FileFormat::Utf16(_) => rejects.write_text(BYTE_ORDER_MARK)?,
+            Some(encoding) if encoding == GB18030 => {}
+            Some(encoding) => rejects.write_text(&String::from_utf8_lossy(BYTE_ORDER_MARK), encoding)?,
         }
         let exported_heading = rejects.exported_at.as_ref().map(|_| EXPORTED_HEADING);
         rejects.write_row(rows, headings, &[&ADDED_HEADINGS, exported_heading.as_slice()].concat())?;
@@ -81,31 +77,23 @@ impl RejectsWriter {
     fn write_row(&mut self, rows: &BookRows, row: &csv::ByteRecord, added: &[&str]) -> Result<(), CliError> {
         let names = rows.table.names().iter().map(String::as_str);
         let original_columns = names.enumerate().filter(|(_, name)| !ADDED_COLUMNS.contains(name));
-        let cells = original_columns.map(|(position, name)| (name, row.get(position).unwrap_or_default()));
-        if self.format == FileFormat::Workbook {
+        let cells = original_columns
+            .map(|(position, name)| (name, String::from_utf8_lossy(row.get(position).unwrap_or_default())));
+        let added = added.iter().copied().map(Cow::Borrowed);
+        let Some(encoding) = self.encoding else {
             // An amount in merged cells stands in their first row only.
-            let cells = cells.map(|(name, cell)| match decode(cell).strip_suffix(MERGED_MARKER) {
+            let cells = cells.map(|(name, cell)| match cell.strip_suffix(MERGED_MARKER) {
                 Some(_) if AMOUNT_COLUMNS.contains(&name) => Cow::Borrowed(""),
                 Some(text) => Cow::Owned(text.to_owned()),
-                None => decode(cell),
+                None => cell,
             });
             let path = self.file.path.clone();
-            return catch_workbook_errors(&path, || {
-                Ok(self.write_workbook_row(cells.chain(added.iter().copied().map(Cow::Borrowed)))?)
-            });
-        }
-        let is_gbk = self.is_gbk;
-        let added =
-            added.iter().map(|text| if is_gbk { GB18030.encode(text).0 } else { text.as_bytes().into() });
-        let mut line = Vec::new();
-        for cell in cells.map(|(name, cell)| protect_cell(name, cell).into()).chain(added) {
-            // A byte of a character in GB18030 is never a quotation mark.
-            let parts: Vec<&[u8]> = cell.split(|byte| *byte == b'"').collect();
-            line.extend([&b"\""[..], &parts.join(&b"\"\""[..]), b"\"", &[rows.table.delimiter()]].concat());
-        }
-        line.pop();
-        line.extend(b"\r\n");
-        self.write_text(&line)
+            return catch_workbook_errors(&path, || Ok(self.write_workbook_row(cells.chain(added))?));
+        };
+        let cells = cells.map(|(name, cell)| protect_cell(name, &cell).into()).chain(added);
+        let cells: Vec<String> = cells.map(|cell| format!("\"{}\"", cell.replace('"', "\"\""))).collect();
+        let delimiter = char::from(rows.table.delimiter()).to_string();
+        self.write_text(&(cells.join(&delimiter) + "\r\n"), encoding)
     }
 
     /// Writes a row of the workbook. A number stays one, so that a rounded one never passes for a text.
@@ -130,15 +118,19 @@ impl RejectsWriter {
         Ok(())
     }
 
-    fn write_text(&mut self, text: &[u8]) -> Result<(), CliError> {
-        let FileFormat::Utf16(encoding) = self.format else { return self.file.write(text) };
-        let bytes = if encoding == UTF_16BE { u16::to_be_bytes } else { u16::to_le_bytes };
-        self.file.write(&decode(text).encode_utf16().flat_map(bytes).collect::<Vec<u8>>())
+    fn write_text(&mut self, text: &str, encoding: &'static Encoding) -> Result<(), CliError> {
+        // The library encodes no UTF-16.
+        let utf16 = |bytes: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(bytes).collect();
+        self.file.write(&match encoding {
+            _ if encoding == UTF_16LE => utf16(u16::to_le_bytes),
+            _ if encoding == UTF_16BE => utf16(u16::to_be_bytes),
+            _ => encoding.encode(text).0,
+        })
     }
 
     /// Finishes the file, which has no final name yet.
     pub fn finish(mut self) -> Result<PartialFile, CliError> {
-        if self.format == FileFormat::Workbook {
+        if self.encoding.is_none() {
             // With a fixed date, the same rows give the same bytes.
             let bytes = catch_workbook_errors(&self.file.path, || {
                 let properties =
@@ -152,17 +144,16 @@ impl RejectsWriter {
 }
 
 /// A cell of a csv file in a form that a spreadsheet neither rounds nor calculates.
-fn protect_cell(name: &str, cell: &[u8]) -> Vec<u8> {
-    let text = decode(cell);
-    let bare = strip_protection(&text);
+fn protect_cell(name: &str, cell: &str) -> String {
+    let bare = strip_protection(cell);
     if AMOUNT_COLUMNS.contains(&name) && spreadsheet::yuan::parse(bare).is_some() {
         bare.into()
     } else if bare.is_ascii() && bare.starts_with(|first: char| first.is_ascii_digit()) {
-        format!("{bare}\t").into()
-    } else if text.trim_start().starts_with(['=', '+', '-', '@']) {
+        format!("{bare}\t")
+    } else if cell.trim_start().starts_with(['=', '+', '-', '@']) {
         // The reader removes the apostrophe again, but would not unwrap `="…"` after it. So that is done here.
-        [&b"'"[..], if bare.is_ascii() { bare.as_bytes() } else { cell }].concat()
+        format!("'{}", if bare.is_ascii() { bare } else { cell })
     } else {
-        cell.to_vec()
+        cell.into()
     }
 }

@@ -128,9 +128,8 @@ fn rejected_rows_keep_their_form_and_can_be_read_again() {
         let copy = folder.path().join("out");
         fs::write(&file, bytes).expect("written");
         let mut rows = book(&file).and_then(|book| book.rows()).expect("rows");
-        let mut rejects =
-            RejectsWriter::new(PartialFile::create(copy.clone()).expect("a file"), &rows, false, None)
-                .expect("begun");
+        let mut rejects = RejectsWriter::new(PartialFile::create(copy.clone()).expect("a file"), &rows, None)
+            .expect("begun");
         while rows.advance().expect("a row") {
             rejects.add(&rows, "原因").expect("written");
         }
@@ -151,4 +150,19 @@ fn rejected_rows_keep_their_form_and_can_be_read_again() {
         assert_eq!(read(&copy), read(&bytes));
         assert!(copied(&copy) == copy, "the columns of an earlier load are replaced");
     }
+}
+
+#[test]
+fn a_heading_in_gbk_is_never_taken_for_an_unknown_one() {
+    let status = |text: &str| {
+        let file = tempfile::NamedTempFile::new().expect("a file");
+        fs::write(file.path(), GB18030.encode(text).0).expect("written");
+        let mut rows = book(file.path()).and_then(|book| book.rows()).expect("rows");
+        rows.check_unread_headings()?;
+        assert!(rows.advance().expect("a row"));
+        Ok::<_, String>(rows.text("status"))
+    };
+    assert_eq!(status("certno,balance,状态\nTEST-1,1,死亡\n").as_deref(), Ok("死亡"));
+    let error = status("certno,balance,状态\nTEST-1,1,4\n").expect_err("these bytes are UTF-8 too");
+    assert!(error.contains("Name it status"), "{error}");
 }

@@ -63,8 +63,11 @@ pub(super) async fn compare(update: &Update<'_>) -> Result<UpdatePlan, CliError>
         });
         let mut findings = pin!(lookups.buffer_unordered(MAX_CONCURRENT_LOOKUPS));
         while let Some((finding, rows)) = findings.try_next().await? {
-            claims.note_present(rows[0].person);
+            if !matches!(finding, Finding::Superseded) {
+                claims.note_present(rows[0].person);
+            }
             match finding {
+                Finding::Superseded => plan.add(rows, Ok(Plan::PassedOver))?,
                 Finding::PutOff { current_id } => {
                     let person = current_id.into_bytes();
                     let is_replaced = person != rows[0].person;
@@ -157,7 +160,13 @@ fn sort_by_person(
                     is_replaced: false,
                 })?;
             }
-            Err(reason) => plan.reject(line, reason)?,
+            Err(reason) => {
+                // The former document's own row must not end the relations before this one is corrected.
+                if let Ok(Some(former)) = Former::read(&rows, Uuid::nil()) {
+                    claims.add_unclear(former);
+                }
+                plan.reject(line, reason)?;
+            }
         }
     }
     update.book.check_unchanged()?;

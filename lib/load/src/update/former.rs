@@ -43,17 +43,24 @@ impl Former {
     }
 }
 
-/// For each former document that could be replaced, the one person whom the file names with it. None if the file also gives
+/// For each former document, the one person whom the file names with it. None if the file also gives
 /// it to somebody else, or has it as a present document.
 #[derive(Default)]
 pub(super) struct Claims(RefCell<HashMap<Bytes, Option<Bytes>>>);
 
 impl Claims {
     pub fn add(&self, former: Former, person: Bytes) {
-        if !former.is_identity_number {
-            let mut claims = self.0.borrow_mut();
-            claims.entry(former.id).or_insert(Some(person)).take_if(|first| *first != person);
-        }
+        self.0.borrow_mut().entry(former.id).or_insert(Some(person)).take_if(|first| *first != person);
+    }
+
+    /// Adds a document that a row gives to somebody whose own document cannot be read.
+    pub fn add_unclear(&self, former: Former) {
+        self.0.borrow_mut().insert(former.id, None);
+    }
+
+    /// True if a row of the file names this document as a former one.
+    pub fn contains(&self, document: Bytes) -> bool {
+        self.0.borrow().contains_key(&document)
     }
 
     pub fn note_present(&self, person: Bytes) {

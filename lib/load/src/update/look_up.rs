@@ -41,8 +41,16 @@ pub(super) enum Round {
 
 /// The result of looking a person up.
 pub(super) enum Finding {
-    PutOff { current_id: Uuid },
-    Judged { ends_relations: bool, plan: Result<Plan, String>, waiting: Vec<Waiting> },
+    PutOff {
+        current_id: Uuid,
+    },
+    /// The rows only end the record of a document that another row replaces.
+    Superseded,
+    Judged {
+        ends_relations: bool,
+        plan: Result<Plan, String>,
+        waiting: Vec<Waiting>,
+    },
 }
 
 impl From<Result<Plan, String>> for Finding {
@@ -67,6 +75,10 @@ impl LookUp<'_> {
 
     /// `formers` are those of the person's former documents that are enrolled.
     pub async fn run(&self, presence: Presence, formers: &[(Former, Presence)]) -> Result<Finding, CliError> {
+        if self.round == Round::FileIds && self.claims.contains(self.rows[0].person) && self.have_rows_ended()
+        {
+            return Ok(Finding::Superseded);
+        }
         let person = match presence {
             Presence::NotEnrolled if !formers.is_empty() => return self.judge_renamed(formers).await,
             Presence::NotEnrolled => None,
@@ -79,7 +91,7 @@ impl LookUp<'_> {
         {
             return Ok(Finding::PutOff { current_id });
         }
-        let is_unknown = person.is_none() && matches!(presence, Presence::NotEnrolled | Presence::Untold);
+        let is_unknown = person.is_none() && presence == Presence::NotEnrolled;
         let may_be_known = self.rows.iter().any(|row| row.is_former_unread);
         if is_unknown && !may_be_known && self.update.unknown == UnknownPersons::LeaveOut {
             return Ok(Ok(Plan::LeftOut).into());
@@ -90,6 +102,13 @@ impl LookUp<'_> {
             let id = Uuid::from_bytes(former.id).to_string();
             person.person != id && !person.former_ids.contains(&id)
         };
+        // A province may end the record of a former document, while the person goes on under her new one.
+        let can_be_renamed =
+            |person: &v1::Person| person.account.is_none() && self.update.agency.scope.insures(person);
+        let has_only_former_rows = self.rows.iter().all(|row| row.is_replaced);
+        if has_only_former_rows && person.as_ref().is_some_and(can_be_renamed) && self.have_rows_ended() {
+            return Ok(Err(former::has_come_back()).into());
+        }
         // A death or a termination does not wait for the desk.
         let may_wait = matches!(finding, Finding::Judged { ends_relations: false, plan: Ok(_), .. });
         let Some(person) = person.filter(|_| may_wait) else { return Ok(finding) };
@@ -97,11 +116,18 @@ impl LookUp<'_> {
             return Ok(Err(former::both_are_enrolled()).into());
         }
         // An export that has mistyped a former document has given this record to somebody else.
-        let may_be_mistyped = person.account.is_none() && self.update.agency.scope.insures(&person);
-        if may_be_mistyped && self.rows.iter().all(|row| row.is_replaced) {
+        if has_only_former_rows && can_be_renamed(&person) {
             return Ok(Err(former::has_come_back()).into());
         }
         Ok(finding)
+    }
+
+    /// True if all rows stop or terminate an insurance, without a death.
+    fn have_rows_ended(&self) -> bool {
+        let has_ended = |facts: &Facts| {
+            matches!(facts.status, Status::Stopped | Status::Terminated) && facts.died_on.is_none()
+        };
+        self.rows.iter().all(|row| row.facts.as_ref().is_ok_and(has_ended))
     }
 
     /// Judges the rows by the record of the former document, which first gets the new id.

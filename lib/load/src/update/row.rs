@@ -10,6 +10,8 @@ use client::{Insurance, InsuranceStatus as Status};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+/// The platform's type of the document under which newborns are insured.
+const BIRTH_CERTIFICATE: &str = "990201";
 /// The texts by which databases export an empty cell.
 const EMPTY_CELLS: &[&str] = &["", "null", "(null)", "\\N"];
 /// The days that databases have in place of none.
@@ -145,6 +147,8 @@ impl Facts {
                 );
             }
             _ if died_on.is_some() => Status::Deceased,
+            // The child goes on under her identity number, whose row may be wrong, or come in a later file.
+            Status::Terminated if rows.text(PERSON.kind) == BIRTH_CERTIFICATE => Status::Stopped,
             status => status,
         };
         Ok(Some(Facts { insurance: insurance.unwrap_or_default(), area, status, retired, died_on }))

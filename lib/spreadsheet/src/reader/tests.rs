@@ -62,7 +62,7 @@ fn a_table_is_read_however_it_was_saved() {
     let expected = Ok(vec![("1-0".to_owned(), 100_860)]);
     assert_eq!(rows(table), expected);
     assert_eq!(rows(GBK.encode(table).0), expected);
-    let yuan = "row,amount\n1-0,98.60元\n";
+    let yuan = "row,金额\n1-0,98.60元\n";
     assert_eq!(rows(GBK.encode(yuan).0), rows(yuan));
     let tabs =
         table.replace(",\"", "\t\"").replace(",,", "\t\t").replace("row,名称 name,", "row\t名称 name\t");
@@ -158,4 +158,17 @@ fn another_unit_is_never_read_as_yuan() {
     }
     let bounds = rows("万元以上大额结算\nrow,amount\n1-0,0.2\n注：超过万元的须复核\n");
     assert_eq!(bounds, Ok(vec![("1-0".to_owned(), 20)]), "a bound is no unit");
+}
+
+#[test]
+fn the_output_of_a_database_client_is_read() {
+    let output = "row,amount\n---,------\n1-0,.5\n2-0,-.25\n\n(2 rows affected)\n";
+    assert_eq!(rows(output), Ok(vec![("1-0".to_owned(), 50), ("2-0".to_owned(), -25)]));
+}
+
+#[test]
+fn a_row_in_another_encoding_than_those_above_it_is_refused() {
+    let first = format!("row,amount,name\n{}", "1-0,1,甲\n".repeat(10_000));
+    let error = rows([first.as_bytes(), &GBK.encode("2-0,1,死亡\n").0].concat()).expect_err("two encodings");
+    assert!(error.starts_with("line 10002 is not UTF-8"), "{error}");
 }

@@ -195,3 +195,26 @@ fn merged_cells_repeat_a_text_but_no_amount() {
     });
     assert_eq!(rows(&two_rows).as_deref(), Ok("2-0 乙 200"));
 }
+
+/// The samples are one table that LibreOffice 7.4 has saved in each format, the csv in GBK.
+#[test]
+fn each_format_is_read_as_an_office_writes_it() {
+    let sample = |format| std::fs::read(format!("{}/samples/table.{format}", env!("CARGO_MANIFEST_DIR")));
+    let mut files = Vec::from(["csv", "ods", "xls", "xlsx"].map(|format| sample(format).expect(format)));
+    // Excel and WPS keep their theme in an xls file as a zip archive.
+    let mut with_theme = [files[2].clone(), sheet_with(|sheet| Ok(sheet))].concat();
+    with_theme.resize(with_theme.len().next_multiple_of(512), 0);
+    files.push(with_theme);
+
+    for file in files {
+        let mut reader = TableReader::open(&file[..], &[&["row", "名称", "amount"]]).expect("headings");
+        let mut rows = Vec::new();
+        while reader.advance_past_totals("row").expect("a row") {
+            let day = reader.read(&reader.names()[3], "day", crate::text::parse_day).expect("a day");
+            let (name, fen) =
+                (reader.cell("名称").expect("a name"), reader.fen("amount").expect("an amount"));
+            rows.push(format!("{} {name} {fen} {day}", reader.id("row").expect("an id")));
+        }
+        assert_eq!(rows, ["1-0 状态 100860 2026-10-03", "2-0 死亡 -50 2026-10-04"]);
+    }
+}

@@ -9,14 +9,14 @@ fn row(id: &str) -> DayRow {
 }
 
 fn read(file: &[u8]) -> Result<TheirRows, String> {
-    TheirRows::from_reader(file, usize::MAX)
+    TheirRows::from_reader(file, usize::MAX, false)
 }
 
 #[test]
 fn no_more_rows_are_held_than_the_limit() {
     let file = format!("setl_id,{}\n1-0,1,1,0,0\n2-0,1,1,0,0\n合计,2,2,0,0\n", AMOUNT_COLUMNS.join(","));
-    assert_eq!(TheirRows::from_reader(file.as_bytes(), 2).expect("rows").0.len(), 2);
-    let error = TheirRows::from_reader(file.as_bytes(), 1).expect_err("too many");
+    assert_eq!(TheirRows::from_reader(file.as_bytes(), 2, false).expect("rows").0.len(), 2);
+    let error = TheirRows::from_reader(file.as_bytes(), 1, false).expect_err("too many");
     assert!(error.contains("more than 1 rows") && error.contains("--max-rows"), "{error}");
 }
 
@@ -155,7 +155,21 @@ fn a_file_that_is_not_understood_says_where() {
         assert!(error.starts_with("line 3, column \"setl_id\""), "{error}");
         assert!(error.contains("as text"), "{error}");
     }
-    assert!(error(head).contains("no row below"));
+}
+
+#[test]
+fn only_the_compared_columns_are_needed_and_a_day_may_be_empty() {
+    let head = "setl_id,medfee_sumamt,acct_pay,cash_payamt,acct_mulaid_pay,refd_setl_flag\n";
+    let aid = |rows: &str| {
+        let read =
+            TheirRows::from_reader(format!("{head}{rows}").as_bytes(), usize::MAX, true).expect("rows");
+        read.compare_aid(10).rows.iter().map(|row| row.parts().aid).collect::<Vec<_>>()
+    };
+    assert!(aid("").is_empty());
+    assert_eq!(aid("1-0,72,36,0,36,0\n2-0,72,36,0,5,1\n"), [3_600, -500]);
+    assert_eq!(aid("1-0,-72,0,-72,0,1\n2-0,72,36,0,5,1\n"), [500], "this file has its refunds below zero");
+    let error = read(head.as_bytes()).expect_err("the shares are compared");
+    assert_eq!(error, "line 1 has no column psn_part_amt, psn_cash_pay");
 }
 
 #[test]
@@ -196,7 +210,7 @@ fn rows_are_the_same_however_they_were_saved() {
                 2026-10-03,H41010000001-0008,98.60,8.60,80.00,10.00\n\
                 2026-10-04,H41010000001-0009,-8.60,0.00,-8.60,0.00\n";
     check_table("reconcile --theirs", file, &|bytes| {
-        let rows = read(bytes)?.0;
+        let rows = Some(read(bytes)?.0).filter(|rows| !rows.is_empty()).ok_or("the day has no rows")?;
         Ok(format!("{:?}", rows.iter().map(|row| (&row.id, row.parts)).collect::<Vec<_>>()))
     });
 }
