@@ -6,8 +6,6 @@ cd "$(dirname "$0")/.."
 first=f664c61
 # JavaScript has had a formatter since this one.
 unformatted=1a9d03e9
-# Programs that were written for a release never change.
-released=tests/published/0.1.0
 tools=$PWD/target/lint fix=() diff=(--diff) format=--check failed=0
 [ "${1:-}" != --fix ] || fix=(--fix) diff=() format=--write
 
@@ -23,7 +21,7 @@ while IFS= read -r -d '' file; do
     *.js:* | *.mjs:* | *:'#!'*node*) node+=("$file") ;;
     *.sh:* | *:'#!'*sh | *:'#!'*'sh -'*) shell+=("$file") ;;
   esac
-done < <(git diff -z --name-only --find-renames --diff-filter=A "$first" -- . ":!$released"
+done < <(git diff -z --name-only --find-renames --diff-filter=A "$first"
   git ls-files -z --others --exclude-standard)
 
 { [ -x "$tools/bin/pip" ] || python3 -m venv "$tools"; } &&

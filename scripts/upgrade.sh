@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
-# Upgrades running clusters node by node, back, and forth again, under load: from each release to this version,
-# and from this version to a next one with other rules and new fields. A release that has a bridge is also upgraded
-# with its gateway and its bridge, which needs PostgreSQL.
+# Upgrades running clusters node by node, back, and forth again, under load: from the last release to this version,
+# and from this version to a next one with other rules and new fields. Gateway and bridge are upgraded too, which
+# needs PostgreSQL.
 #   scripts/upgrade.sh [NODES]    32 nodes by default
 # tests/upgrade.patch turns this version into the next one. Where it adds to the end of a list, it names only the lines
 # on one side, so that it still applies when the list has grown.
-# The programs of the releases are built once, and stay in target/upgrade.
+# The programs of the release are built once, and stay in target/upgrade.
 set -eu
 cd "$(dirname "$0")/.."
-releases=(f664c61 aade7ea 7d261b66 6cad4b8e 1a9d03e9 e763fa55) nodes=${1:-32}
+released=e763fa55 nodes=${1:-32}
 GIT_CEILING_DIRECTORIES=$(dirname "$PWD")
 CARGO_TARGET_DIR=$(realpath -m "${CARGO_TARGET_DIR:-target}")
 export GIT_CEILING_DIRECTORIES CARGO_TARGET_DIR
@@ -18,8 +18,7 @@ step() { echo "== $SECONDS s: $*"; }
 
 # Builds the programs of the current folder, and keeps them: build NAME
 build() {
-  local names=(gongji)
-  [ ! -d bridge ] || names+=(gongji-bridge)
+  local names=(gongji gongji-bridge)
   # With the features of the whole workspace, programs and tests share their libraries.
   cargo build --quiet --workspace "${names[@]/#/--bin=}"
   # The folder gets its name when it is complete.
@@ -59,17 +58,15 @@ check() {
 }
 
 mkdir -p "$programs"
-for released in "${releases[@]}"; do [ -d "$programs/$released" ] || build_commit "$released" "$released"; done
+[ -d "$programs/$released" ] || build_commit "$released" "$released"
 commit=$(git stash create)
 build_commit next "${commit:-HEAD}" "$root/tests/upgrade.patch"
 step "build now"
 build now
-for released in "${releases[@]}"; do
-  check "$released" now system a_cluster
-  # More families: GONGJI_TEST_COUPLES=500000
-  check "$released" now system a_backup
-  if [ -x "$programs/$released/gongji-bridge" ]; then check "$released" now bridge; fi
-done
+check "$released" now system a_cluster
+# More families: GONGJI_TEST_COUPLES=500000
+check "$released" now system a_backup
+check "$released" now bridge
 check now next system
 check now next bridge
 step "all upgrades have passed"

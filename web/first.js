@@ -20,14 +20,14 @@
   const texts = { rel: 'modulepreload', href: isEnglish ? 'first-en.js' : 'first-zh.js' };
   document.head.append(Object.assign(document.createElement('link'), texts));
 
-  const control = new AbortController(), headers = { accept: 'application/vnd.gongji+json' };
+  const control = new AbortController();
   const isDesk = 'desk' in document.documentElement.dataset;
   const paths = isDesk ? ['/desk/me'] : ['/v1/server', '/v1/cluster?local=true'];
   if (!isDesk && /^(#\/?(nation)?)?$/.test(location.hash)) paths.push('/v1/cluster');
   setTimeout(() => control.abort(), 10_000);
   /** The responses by their paths, for server.js. */
   Object.assign(window, { early: new Map(paths.map(path => {
-    const response = fetch(path, { signal: control.signal, cache: 'no-store', redirect: 'manual', headers });
+    const response = fetch(path, { signal: control.signal, cache: 'no-store', redirect: 'manual' });
     response.catch(() => {}); // Whoever takes it sees the error.
     return [path, response];
   })) });

@@ -23,10 +23,9 @@ export async function request(path, options = {}, extra = 0) {
   const control = new AbortController();
   const timer = setTimeout(() => control.abort(), PATIENCE_MS + extra);
   try {
-    const headers = { accept: 'application/vnd.gongji+json', ...options.headers };
     const early = window.early.get(path);
     window.early.delete(path);
-    const response = await (early || fetch(path, { ...options, signal: control.signal, cache: 'no-store', redirect: 'manual', headers }));
+    const response = await (early || fetch(path, { ...options, signal: control.signal, cache: 'no-store', redirect: 'manual' }));
     // A sign-on proxy redirects to its portal, or answers with a page of its own.
     if (!response.status || response.ok && /html/.test(response.headers.get('content-type') || '')) throw new Problem(401);
     const body = await response.json().catch(() => [401, 403].includes(response.status) ? {} : Promise.reject());

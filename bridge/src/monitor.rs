@@ -293,7 +293,7 @@ impl Monitor {
         text
     }
 
-    /// Serves the port for monitoring for ever. `/healthz` is the older name of `/readyz`.
+    /// Serves the port for monitoring for ever.
     pub async fn serve(self: Arc<Monitor>, listener: TcpListener) {
         let monitor = self.clone();
         let metrics = get(move || std::future::ready(([(CONTENT_TYPE, OPEN_METRICS)], monitor.metrics())));
@@ -301,8 +301,7 @@ impl Monitor {
         let routes = Router::new()
             .route("/metrics", metrics)
             .route("/livez", get(async || "ok\n"))
-            .route("/readyz", readiness.clone())
-            .route("/healthz", readiness);
+            .route("/readyz", readiness);
         // The server tries again after every error.
         _ = axum::serve(listener, routes).await;
     }

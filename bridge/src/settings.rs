@@ -10,9 +10,8 @@ use crate::error::{BridgeError, Exit, Result};
 use i18n::{Message, message, tr};
 use runtime::CliError;
 use runtime::log::{LevelFilter, LogSettings, Targets, parse_filter};
-use runtime::settings::{SettingsFile, given_twice, invalid_value, value};
+use runtime::settings::{SettingsFile, invalid_value, value};
 use serde::Deserialize;
-use std::fs;
 use std::net::SocketAddr;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
@@ -25,13 +24,6 @@ const DEFAULT_MAX_LAG: Duration = Duration::from_secs(30);
 const MAX_LAG_RANGE: RangeInclusive<Duration> = Duration::from_secs(10)..=Duration::from_secs(86_400);
 /// The crates whose events are logged. Libraries stay silent, because the drivers would log the parameters of statements.
 const LOGGED_CRATES: [&str; 3] = ["bridge", "gongji_bridge", "program"];
-/// The names that modules had in 0.3.0, which `log.level` still takes, and their names now.
-const MOVED_MODULES: [(&str, &str); 4] = [
-    ("bridge::outbox", "bridge::request"),
-    ("bridge::follow", "bridge::procedures::follow"),
-    ("bridge::plan", "bridge::procedures::plan"),
-    ("bridge::changeover", "bridge::procedures::changeover"),
-];
 
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -66,19 +58,17 @@ pub struct MonitorSettings {
     /// The bridge is not ready while its lag behind the ledger is longer.
     #[serde(deserialize_with = "value::deserialize_duration")]
     pub max_lag: Option<Duration>,
-    /// The older spelling of `max_lag`.
-    pub lag_seconds: Option<u64>,
 }
 
 impl Default for MonitorSettings {
     fn default() -> MonitorSettings {
-        MonitorSettings { listen: SocketAddr::from(([127, 0, 0, 1], 7705)), max_lag: None, lag_seconds: None }
+        MonitorSettings { listen: SocketAddr::from(([127, 0, 0, 1], 7705)), max_lag: None }
     }
 }
 
 impl MonitorSettings {
     pub fn max_lag(&self) -> Duration {
-        self.max_lag.or(self.lag_seconds.map(Duration::from_secs)).unwrap_or(DEFAULT_MAX_LAG)
+        self.max_lag.unwrap_or(DEFAULT_MAX_LAG)
     }
 }
 
@@ -87,11 +77,10 @@ pub fn invalid_setting(what: Message) -> BridgeError {
     BridgeError::new(Exit::Usage, what).next(message!("docs/bridge.md explains each setting"))
 }
 
-/// Reads a file that the settings name. Windows saves texts with a byte order mark, which is left out.
+/// Reads a file that the settings name.
 pub fn read_text(path: &Path) -> Result<String> {
-    let text = fs::read_to_string(path)
-        .map_err(|error| invalid_setting(message!("cannot read {}", path.display())).because(error))?;
-    Ok(text.trim_start_matches('\u{feff}').to_owned())
+    runtime::text::read_unicode(path)
+        .map_err(|error| invalid_setting(message!("cannot read {}", path.display())).because(error))
 }
 
 /// The first setting of `[database]` that is wrong.
@@ -134,16 +123,6 @@ impl Settings {
 
     fn check(&self) -> std::result::Result<(), CliError> {
         let Settings { ledger, book, database, monitor, log, .. } = self;
-        if database
-            .as_ref()
-            .is_some_and(|database| database.timeout.is_some() && database.timeout_seconds.is_some())
-        {
-            return Err(given_twice("database.timeout", "database.timeout_seconds"));
-        }
-        if monitor.max_lag.is_some() && monitor.lag_seconds.is_some() {
-            return Err(given_twice("monitor.max_lag", "monitor.lag_seconds"));
-        }
-
         let needs_certificate = ledger.nodes.iter().any(|node| !node.starts_with("http://"));
         let error = if !(11..=99).contains(&self.province) {
             CliError::usage(tr!("province must have two digits, such as 32"))
@@ -175,11 +154,7 @@ impl Settings {
             .with_targets(LOGGED_CRATES.map(|name| (name, default_level.max(LevelFilter::ERROR))));
         for (module, level) in wanted {
             if LOGGED_CRATES.iter().any(|name| module.starts_with(name)) {
-                let level = level.max(LevelFilter::ERROR);
-                for (_, current) in MOVED_MODULES.iter().filter(|(former, _)| *former == module) {
-                    filter = filter.with_target(*current, level);
-                }
-                filter = filter.with_target(module, level);
+                filter = filter.with_target(module, level.max(LevelFilter::ERROR));
             }
         }
         filter

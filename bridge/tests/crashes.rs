@@ -352,7 +352,7 @@ fn no_money_is_spent_twice_or_left_frozen_while_everything_is_killed() {
             province.open(&donors, OPENING_BALANCE_FEN.cast_signed()).await;
             everybody.set_account_keeping(province.code, true, TIMEOUT_SECONDS).await;
             province.succeeds("take-over").await;
-            province.set("[database]", &format!("[database]\ntimeout_seconds = {TIMEOUT_SECONDS}"));
+            province.set("[database]", &format!("[database]\ntimeout = '{TIMEOUT_SECONDS}s'"));
             province.sql("CREATE INDEX gongji_postings_person ON gongji_postings (person)").await;
             programs.spawn(spend_at_home(settings.clone(), donors.clone(), rng(seed, part), shared.clone()));
             programs.spawn(check_coverage(everybody.clone(), settings.clone(), donors, shared.clone()));

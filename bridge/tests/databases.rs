@@ -173,7 +173,6 @@ impl Database {
             })),
             plain: false,
             timeout: Some(Duration::from_secs(60)),
-            timeout_seconds: None,
         };
         let mut database = Database { settings, flags: Vec::new(), product, server: None, folder };
         let mut install = match product {

@@ -128,12 +128,10 @@ fn wrong_settings_are_named() {
         ("\nca_file", "\n#ca_file", "unless database.plain is true"),
         ("#plain = false", "plain = true", "exclude each other"),
         ("\ncerts", "\n#certs", "ledger.certs"),
-        ("#timeout = \"10s\"", "timeout_seconds = 0", "from 1 to 3600"),
+        ("#timeout = \"10s\"", "timeout = '0s'", "from 1 to 3600"),
         ("#timeout = \"10s\"", "timeout = '2h'", "from 1 to 3600"),
         ("#timeout = \"10s\"", "timeout = 10", "write a duration"),
-        ("#timeout = \"10s\"", "timeout = '5s'\ntimeout_seconds = 5", "remove database.timeout_seconds"),
         ("#max_lag = \"30s\"", "max_lag = '1s'", "from 10 to 86400"),
-        ("#max_lag = \"30s\"", "max_lag = '1m'\nlag_seconds = 60", "remove monitor.lag_seconds"),
         ("#level = \"info\"", "level = \"inof\"", "log.level"),
     ];
     for (old, new, words) in cases {

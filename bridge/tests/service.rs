@@ -44,16 +44,13 @@ fn in_chinese(arguments: &[&str]) -> Command {
 }
 
 #[test]
-fn older_spellings_mean_the_same() {
-    for line in ["timeout = '1m'", "timeout_seconds = 60"] {
-        assert_eq!(
-            example_with("#timeout = \"10s\"", line).database.expect("a database").timeout(),
-            Duration::from_secs(60)
-        );
-    }
-    for line in ["max_lag = '1m'", "lag_seconds = 60"] {
-        assert_eq!(example_with("#max_lag = \"30s\"", line).monitor.max_lag(), Duration::from_secs(60));
-    }
+fn durations_are_read_with_their_units() {
+    let database = example_with("#timeout = \"10s\"", "timeout = '1m'").database.expect("a database");
+    assert_eq!(database.timeout(), Duration::from_secs(60));
+    assert_eq!(
+        example_with("#max_lag = \"30s\"", "max_lag = '1m'").monitor.max_lag(),
+        Duration::from_secs(60)
+    );
 }
 
 #[test]
@@ -62,7 +59,7 @@ fn no_log_level_lets_the_drivers_log_or_hides_errors() {
     assert!(filter("trace").would_enable("bridge::request", &Level::DEBUG));
     assert!(!filter("trace,tokio_postgres=debug").would_enable("tokio_postgres::query", &Level::ERROR));
     assert!(filter("off").would_enable("gongji_bridge", &Level::ERROR));
-    let by_module = filter("warn,bridge::outbox=debug");
+    let by_module = filter("warn,bridge::request=debug");
     assert!(by_module.would_enable("bridge::request", &Level::DEBUG));
     assert!(!by_module.would_enable("bridge::http::follow", &Level::INFO));
 }
@@ -108,10 +105,8 @@ async fn a_bridge_without_its_database_is_alive_and_not_ready_and_logs_in_englis
             .await;
 
     assert!(bridge.get("/livez").await.contains(" 200 "));
-    for path in ["/readyz", "/healthz"] {
-        let response = bridge.get(path).await;
-        assert!(response.contains(" 503 ") && response.contains("the database does not work"), "{response}");
-    }
+    let response = bridge.get("/readyz").await;
+    assert!(response.contains(" 503 ") && response.contains("the database does not work"), "{response}");
     crate::until("a warning", async || bridge.server.stderr().contains("no answer within 1 s; trying again"))
         .await;
     assert!(bridge.server.stderr().is_ascii());

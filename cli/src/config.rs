@@ -16,7 +16,7 @@ use i18n::chinese;
 use keys::{KEYS, Key, ValueKind};
 use provinces::province;
 use runtime::log::{LogFormat, parse_filter};
-use runtime::settings::{given_twice, invalid_value};
+use runtime::settings::invalid_value;
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::fmt;
@@ -149,8 +149,9 @@ impl Config {
             Ordering::Greater => _ = self.values.insert("listen.console", monitor),
             Ordering::Less => {}
             Ordering::Equal => {
-                return Err(given_twice("monitor.listen", "listen.console")
-                    .because(tr!("given by {}", monitor.origin)));
+                return Err(CliError::usage(tr!("monitor.listen and listen.console are the same setting"))
+                    .because(tr!("given by {}", monitor.origin))
+                    .next(tr!("remove listen.console")));
             }
         }
         Ok(())

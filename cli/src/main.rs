@@ -1,4 +1,4 @@
-//! The program `gongji`. Its code is a library, so that `node/gongji/` can build it, too.
+//! The program `gongji`.
 
 fn main() -> std::process::ExitCode {
     gongji::main()

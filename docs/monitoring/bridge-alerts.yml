@@ -10,7 +10,7 @@ groups:
           summary: "The bridge {{ $labels.instance }} does not answer"
           next: "systemctl status gongji-bridge. Applications wait, and payments from quotas go on."
       - alert: GongjiBridgeDatabaseDown
-        expr: gongji_bridge_database_up == 0
+        expr: gongji_bridge_book_up == 0
         for: 2m
         labels: { severity: critical }
         annotations:

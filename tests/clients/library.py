@@ -298,7 +298,7 @@ def check_json(java: list[str], node: Node) -> None:
     for name, request, path in queries:
         status, end = 503, time.monotonic() + PATIENCE
         while status >= 500 and time.monotonic() < end:
-            port.request("GET", f"/v1/{path}", headers={"Accept": "application/vnd.gongji+json"})
+            port.request("GET", f"/v1/{path}")
             response = port.getresponse()
             status, answer = response.status, response.read().decode().strip()
         assert status == 200, answer

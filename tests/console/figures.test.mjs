@@ -195,7 +195,7 @@ test('the page of somebody who has died promises the last bill that the ledger p
   const bill = hospital('settle', { beneficiary: UNCLE, institution: HOSPITAL, amount: '700.00', treated_on: '2026-11-03' });
   // A forecast would get a request id of this machine's time, and not of the ledger's.
   const time = NOON.toString(16).padStart(12, '0'), request_id = `${time.slice(0, 8)}-${time.slice(8)}-7000-8000-000000000000`;
-  const forecast = gongji('submit', '--forecast', '--file', fileOf([{ request_id, ...bill }]));
+  const forecast = gongji('submit', '--dry-run', '--file', fileOf([{ request_id, ...bill }]));
   allSay([forecast], '"own":"700.00"', '仅为预结算，账本未改动；可办理 1');
   assert.doesNotMatch(forecast, /已办理/);
 });

@@ -13,7 +13,7 @@ export const HIDDEN_PATHS = {
     /v1/areas/{area}/days/{day} /v1/months/{month}/movements /v1/statistics/{until} /v1/areas/{area}/accounts
     /v1/provinces/{province}/accounts /v1/provinces/{province}/book-accounts`,
   'They serve gateways, loads and operators.': '/v1/person-keys /v1/restore',
-  'Supervisors read it at the desk.': '/v1/months/{month}/risks /v1/months/{month}/aid',
+  'Supervisors read it at the desk.': '/v1/months/{month}/aid',
   'Auditors ask for senders with `gongji query decisions`.': '/v1/decisions /v1/decisions/{decision}',
 };
 

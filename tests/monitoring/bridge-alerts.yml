@@ -6,7 +6,7 @@ tests:
     interval: 1m
     input_series:
       - { series: 'up{job="gongji-bridge",instance="a"}', values: '0x30' }
-      - { series: 'gongji_bridge_database_up{instance="a"}', values: '0x30' }
+      - { series: 'gongji_bridge_book_up{instance="a"}', values: '0x30' }
       - { series: 'gongji_bridge_ledger_up{instance="a"}', values: '0x30' }
       - { series: 'gongji_bridge_ledger_keeps_accounts{instance="a"}', values: '1x30' }
       - { series: 'gongji_bridge_lag_seconds{instance="a"}', values: '200x30' }
@@ -33,7 +33,7 @@ tests:
     interval: 1m
     input_series:
       - { series: 'up{job="gongji-bridge",instance="a"}', values: '1x30' }
-      - { series: 'gongji_bridge_database_up{instance="a"}', values: '1x30' }
+      - { series: 'gongji_bridge_book_up{instance="a"}', values: '1x30' }
       - { series: 'gongji_bridge_ledger_up{instance="a"}', values: '1x30' }
       - { series: 'gongji_bridge_ledger_keeps_accounts{instance="a"}', values: '0x30' }
       - { series: 'gongji_bridge_lag_seconds{instance="a"}', values: '1x30' }

@@ -47,6 +47,8 @@ class Mutant:
     edits: list[list[str]]
     fails: str | None = None
     seed: int = 1
+    # Further arguments of the simulation.
+    options: str = ""
 
 
 def mutated(mutants: list[Mutant]) -> dict[str, str]:
@@ -136,8 +138,9 @@ def found_by_test(program: str, mutant: Mutant) -> str | None:
 def found_by_simulation(program: str, mutant: Mutant) -> str | None:
     """The checker and the seed that show the bug. The same seed must pass without it."""
     first, end = mutant.seed, mutant.seed + SEEDS
+    simulation = [program, "sim", "--jobs", "1", *mutant.options.split()]
     while first < end:
-        said = output([program, "sim", "--jobs", "1", "--seed", str(first), "--seeds", str(end - first)], mutant.name)
+        said = output([*simulation, "--seed", str(first), "--seeds", str(end - first)], mutant.name)
         failures = re.split(r"(?m)^seed (\d+) fails:$", said)[1:]
         if not failures:
             return None
@@ -145,7 +148,7 @@ def found_by_simulation(program: str, mutant: Mutant) -> str | None:
             # A run that only does not end shows nothing.
             checkers = [name for name in re.findall(r"(?m)^- \[(.*?)\]", report) if name != "end"]
             checkers = [name for name in checkers if mutant.fails in (None, name)]
-            if checkers and "1 seeds, 0 failed" in output([program, "sim", "--seed", seed, "--seeds", "1"], ""):
+            if checkers and "1 seeds, 0 failed" in output([*simulation, "--seed", seed, "--seeds", "1"], ""):
                 return f"the checker `{checkers[0]}` in seed {seed}"
             first = max(first, int(seed) + 1)
     return None

@@ -1,18 +1,13 @@
 #!/usr/bin/env python3
-"""Runs the programs that were written against earlier versions with this one: tests/published/run.py [PROGRAM...]
+"""Runs programs with clients that are generated from a node's /openapi.json: tests/published/run.py [PROGRAM...]
 
-Each folder has those for a version. They are never changed, so a failure means that this version breaks them. Each one
-uses a node with the settings of that version. GONGJI_TEST_BIN names the program; without it, cargo builds it. The exit
-code is 77 if a program was skipped, because its tools cannot be installed here.
-
-The programs in `today` use clients that are generated from the node's own /openapi.json instead. Those for the app
-go through docs/app.md, with the nodes of that page.
+Those for the app go through docs/app.md, with the nodes of that page. GONGJI_TEST_BIN names the program; without it, cargo
+builds it. The exit code is 77 if a program was skipped, because its tools cannot be installed here.
 """
 
 from __future__ import annotations
 
 import contextlib
-import gzip
 import json
 import os
 import random
@@ -33,8 +28,6 @@ ROOT = HERE.parents[1]
 TODAY = HERE / "today"
 TOOLS = ROOT / "target/published"
 PACKAGES = [
-    "grpcio==1.86.1",
-    "protobuf==7.37.1",
     "openapi-python-client==0.29.1",
     "openapi-generator-cli==7.26.0",
     "pydantic==2.14.4",
@@ -92,45 +85,14 @@ def python() -> Path:
     return made
 
 
-def sdk(version: Path, folder: Path) -> None:
-    """A program in Rust."""
-    run(ROOT / f"target/debug/examples/published-{version.name.replace('.', '-')}", cwd=folder)
-
-
-def grpc(version: Path, folder: Path) -> None:
-    """A program in Python with gRPC."""
-    run(python(), version / "grpc_api.py", cwd=folder)
-
-
-def http(version: Path, folder: Path) -> None:
-    """A script with curl. It leaves all answers for the generated clients."""
-    (folder / "answers").mkdir()
-    run("sh", version / "http.sh", cwd=folder / "answers")
-
-
-def answers(version: Path, folder: Path) -> Path:
-    """The answers to `http`."""
-    if not (folder / "answers").exists():
-        http(version, folder)
-    return folder / "answers"
-
-
-def commands(version: Path, folder: Path) -> None:
-    """A script for the command line, with settings and files of that version."""
-    run("sh", version / "commands.sh", cwd=folder)
-
-
 def address() -> str:
     """The address of the node, with the name that its certificate has."""
     return "https://localhost:" + os.environ["GONGJI_ADDR"].rsplit(":", 1)[1]
 
 
-def document(version: Path, folder: Path) -> Path:
+def document(folder: Path) -> Path:
     """The description of the HTTP interface, from which clients were generated."""
     place = folder / "openapi.json"
-    if version != TODAY:
-        place.write_bytes(gzip.decompress((version / "files/openapi.json.gz").read_bytes()))
-        return place
     trust = ssl.create_default_context(cafile=folder / "certs/ca.crt")
     trust.load_cert_chain(folder / "certs/client.crt", folder / "certs/client.key")
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=trust))
@@ -138,7 +100,7 @@ def document(version: Path, folder: Path) -> Path:
     return place
 
 
-def generator(version: Path, folder: Path, language: str, *options: str) -> Path:
+def generator(folder: Path, language: str, *options: str) -> Path:
     """Generates a client with openapi-generator."""
     made = folder / language
     run(
@@ -149,20 +111,14 @@ def generator(version: Path, folder: Path, language: str, *options: str) -> Path
         "--output",
         made,
         "--input-spec",
-        document(version, folder),
+        document(folder),
         *options,
         cwd=folder,
     )
     return made
 
 
-def generated_python(version: Path, folder: Path) -> None:
-    """The answers to `http`, read by a client in Python that openapi-generator has generated."""
-    made = generator(version, folder, "python", "--package-name", "made")
-    run(python(), version / "typed.py", answers(version, folder), cwd=folder, PYTHONPATH=str(made))
-
-
-def attrs(version: Path, folder: Path) -> Path:
+def attrs(folder: Path) -> Path:
     """Generates a client with openapi-python-client, once."""
     if (folder / "attrs/made").exists():
         return folder / "attrs"
@@ -174,16 +130,10 @@ def attrs(version: Path, folder: Path) -> Path:
         "--output-path",
         folder / "attrs/made",
         "--path",
-        document(version, folder),
+        document(folder),
         cwd=folder,
     )
     return folder / "attrs"
-
-
-def generated_attrs(version: Path, folder: Path) -> None:
-    """The answers to `http`, read by a client in Python that openapi-python-client has generated."""
-    made = attrs(version, folder)
-    run(python(), version / "typed.py", answers(version, folder), cwd=folder, PYTHONPATH=str(made))
 
 
 def java() -> None:
@@ -195,28 +145,6 @@ def java() -> None:
         "-c",
         f"apt-get update; apt-get install --yes -o DPkg::Lock::Timeout=120 {packages}",
     )
-
-
-def generated_java(version: Path, folder: Path) -> None:
-    """The answers to `http`, read by a client in Java that openapi-generator has generated."""
-    java()
-    made = generator(version, folder, "java", "--global-property", "models,modelTests=false,modelDocs=false")
-    path = ":".join([str(folder), *JARS])
-    run(
-        "javac",
-        "-proc:none",
-        "-nowarn",
-        "-cp",
-        path,
-        "-sourcepath",
-        made / "src/main/java",
-        "-d",
-        folder,
-        version / "JSON.java",
-        version / "Typed.java",
-        cwd=folder,
-    )
-    run("java", "-cp", path, "Typed", answers(version, folder), cwd=folder)
 
 
 def patient(folder: Path) -> str:
@@ -233,13 +161,13 @@ def patient(folder: Path) -> str:
     return person
 
 
-def paying_python(version: Path, folder: Path) -> None:
+def paying_python(folder: Path) -> None:
     """A payment with a client that openapi-python-client has generated."""
-    made = attrs(version, folder)
-    run(python(), version / "pay.py", address(), patient(folder), cwd=folder, PYTHONPATH=str(made))
+    made = attrs(folder)
+    run(python(), TODAY / "pay.py", address(), patient(folder), cwd=folder, PYTHONPATH=str(made))
 
 
-def java_programs(version: Path, folder: Path) -> str:
+def java_programs(folder: Path) -> str:
     """Compiles the programs with a client that openapi-generator has generated, once. Returns their class path."""
     java()
     python()
@@ -249,43 +177,43 @@ def java_programs(version: Path, folder: Path) -> str:
         return path
     only = "models,apis,supportingFiles,modelTests=false,modelDocs=false,apiTests=false,apiDocs=false"
     options = ["--library", "native", "--additional-properties", "openApiNullable=false", "--global-property", only]
-    sources = generator(version, folder, "java", *options) / "src/main/java"
+    sources = generator(folder, "java", *options) / "src/main/java"
     options = ["-proc:none", "-nowarn", "-encoding", "UTF-8", "-cp", path, "-sourcepath", str(sources)]
-    run("javac", *options, "-d", folder, version / "Pay.java", version / "App.java", cwd=folder)
+    run("javac", *options, "-d", folder, TODAY / "Pay.java", TODAY / "App.java", cwd=folder)
     return path
 
 
-def paying_java(version: Path, folder: Path) -> None:
+def paying_java(folder: Path) -> None:
     """A payment with a client that openapi-generator has generated."""
-    run("java", "-cp", java_programs(version, folder), "Pay", address(), patient(folder), cwd=folder)
+    run("java", "-cp", java_programs(folder), "Pay", address(), patient(folder), cwd=folder)
 
 
-def app_python(version: Path, folder: Path) -> None:
+def app_python(folder: Path) -> None:
     """The app's screens, with a client that openapi-python-client has generated."""
-    run(python(), version / "app.py", os.environ["APP_ADDR"], cwd=folder, PYTHONPATH=str(attrs(version, folder)))
+    run(python(), TODAY / "app.py", os.environ["APP_ADDR"], cwd=folder, PYTHONPATH=str(attrs(folder)))
 
 
-def app_typescript(version: Path, folder: Path) -> None:
+def app_typescript(folder: Path) -> None:
     """The same with openapi-typescript. The compiler checks each call against the generated types."""
     modules = TOOLS / "node_modules"
     needs = [str(modules / package.rsplit("@", 1)[0]) for package in NODE_PACKAGES]
     install(needs, "npm", "install", "--prefix", TOOLS, "--no-audit", "--no-fund", *NODE_PACKAGES)
     (folder / "node_modules").symlink_to(modules)
-    shutil.copy(version / "app.mts", folder)
-    run(modules / ".bin/openapi-typescript", "--output", "made.d.mts", document(version, folder), cwd=folder)
+    shutil.copy(TODAY / "app.mts", folder)
+    run(modules / ".bin/openapi-typescript", "--output", "made.d.mts", document(folder), cwd=folder)
     options = ["--strict", "--skipLibCheck", "--module", "nodenext", "--target", "es2022"]
     run(modules / ".bin/tsc", *options, "app.mts", cwd=folder)
     run("node", "app.mjs", os.environ["APP_ADDR"], cwd=folder)
 
 
-def app_java(version: Path, folder: Path) -> None:
+def app_java(folder: Path) -> None:
     """The same with a client that openapi-generator has generated."""
-    run("java", "-cp", java_programs(version, folder), "App", os.environ["APP_ADDR"], cwd=folder)
+    run("java", "-cp", java_programs(folder), "App", os.environ["APP_ADDR"], cwd=folder)
 
 
-def schemathesis(version: Path, folder: Path) -> None:
+def schemathesis(folder: Path) -> None:
     """Requests that schemathesis makes up from the description, with all its checks."""
-    description = json.loads(document(version, folder).read_text("utf-8"))
+    description = json.loads(document(folder).read_text("utf-8"))
     # Schemathesis sends these headers empty and expects success, and most of them need another certificate.
     left_out = ("gongji-", "Last-Event-ID")
     for methods in description["paths"].values():
@@ -294,35 +222,26 @@ def schemathesis(version: Path, folder: Path) -> None:
     # Only the ledger knows a log index, and the settings cannot pin one in a body.
     del description["components"]["schemas"]["Consistency"]["properties"]["at_least"]
     (folder / "tested.json").write_text(json.dumps(description))
-    command: list[str | Path] = [python().with_name("schemathesis"), "--config-file", version / "schemathesis.toml"]
+    command: list[str | Path] = [python().with_name("schemathesis"), "--config-file", TODAY / "schemathesis.toml"]
     run(*command, "run", "--url", address(), "tested.json", cwd=folder)
 
 
-APPS: list[Callable[[Path, Path], None]] = [app_python, app_typescript, app_java]
-TODAYS: list[Callable[[Path, Path], None]] = [paying_python, paying_java, *APPS, schemathesis]
-PROGRAMS: list[Callable[[Path, Path], None]] = [
-    commands,
-    sdk,
-    grpc,
-    http,
-    generated_python,
-    generated_attrs,
-    generated_java,
-]
+APPS: list[Callable[[Path], None]] = [app_python, app_typescript, app_java]
+PROGRAMS: list[Callable[[Path], None]] = [paying_python, paying_java, *APPS, schemathesis]
 
 
 @contextlib.contextmanager
-def ledger(version: Path, folder: Path) -> Iterator[None]:
-    """A ledger that was set up with the files and commands of that version."""
+def ledger(folder: Path) -> Iterator[None]:
+    """A ledger of one node, with two areas and a hospital."""
     node = subprocess.Popen(
-        ["sh", version / "ledger.sh"], cwd=folder, text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE
+        ["sh", TODAY / "ledger.sh"], cwd=folder, text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE
     )
     assert node.stdin and node.stdout
     before = dict(os.environ)
     try:
         said = node.stdout.readline()
         if not said.startswith("GONGJI_ADDR="):
-            sys.exit(f"{version.name} ledger: FAILED. Replay: tests/published/run.py\n{said}{node.stdout.read()}")
+            sys.exit(f"ledger: FAILED. Replay: tests/published/run.py\n{said}{node.stdout.read()}")
         os.environ.update(dict(word.split("=", 1) for word in said.split()))
         yield
     finally:
@@ -363,48 +282,42 @@ def app_ledger(folder: Path) -> Iterator[None]:
         run("cluster.sh", "clean", cwd=folder)
 
 
-def passes(program: Callable[[Path, Path], None], version: Path, folder: Path) -> bool | None:
+def passes(program: Callable[[Path], None], folder: Path) -> bool | None:
     """Runs a program and says how it went. None if it was skipped."""
     begun, why = time.monotonic(), ""
     result: bool | None = True
     try:
-        program(version, folder)
+        program(folder)
     except Skipped as missing:
         result, why = None, f"\n{missing}"
     except Exception as problem:  # noqa: BLE001 - one program must not stop the others
-        breaks = "" if version == TODAY else "\nThis version breaks programs that were written against that one."
-        result, why = False, f"{breaks}\n{problem}"
+        result, why = False, f"\n{problem}"
     word = {True: "passed", None: "SKIPPED", False: "FAILED"}[result]
     name = program.__name__
     print(
-        f"{version.name} {name}: {word} in {time.monotonic() - begun:.0f} s; replay: tests/published/run.py {name}{why}",
+        f"{name}: {word} in {time.monotonic() - begun:.0f} s; replay: tests/published/run.py {name}{why}",
         flush=True,
     )
     return result
 
 
 def main() -> int:
-    names = [program.__name__ for program in PROGRAMS + TODAYS]
+    names = [program.__name__ for program in PROGRAMS]
     wanted = sys.argv[1:] or names
     if not set(wanted) <= set(names):
         sys.exit(f"the programs are {', '.join(names)}")
     if "GONGJI_TEST_BIN" not in os.environ:
-        run("cargo", "build", "--profile", "test", "--quiet", "--workspace", "--bins", "--examples", cwd=ROOT)
+        run("cargo", "build", "--profile", "test", "--quiet", "--workspace", "--bins", cwd=ROOT)
     program = Path(os.environ.get("GONGJI_TEST_BIN", ROOT / "target/debug/gongji")).resolve()
-    results = []
-    releases = sorted(HERE.glob("*.*.*/"))
-    for version in [*releases, TODAY]:
-        checks = [check for check in (TODAYS if version == TODAY else PROGRAMS) if check.__name__ in wanted]
-        if not checks:
-            continue
-        with tempfile.TemporaryDirectory(prefix="gongji-published-") as place:
-            folder = Path(place)
-            (folder / "bin").mkdir()
-            (folder / "bin/gongji").symlink_to(program)
-            os.environ.update(PATH=f"{folder}/bin:{os.environ['PATH']}", GONGJI_LANG="en")
-            for_apps = app_ledger(folder) if set(checks) & set(APPS) else contextlib.nullcontext()
-            with ledger(releases[-1] if version == TODAY else version, folder), for_apps:
-                results += [passes(check, version, folder) for check in checks]
+    checks = [check for check in PROGRAMS if check.__name__ in wanted]
+    with tempfile.TemporaryDirectory(prefix="gongji-published-") as place:
+        folder = Path(place)
+        (folder / "bin").mkdir()
+        (folder / "bin/gongji").symlink_to(program)
+        os.environ.update(PATH=f"{folder}/bin:{os.environ['PATH']}", GONGJI_LANG="en")
+        for_apps = app_ledger(folder) if set(checks) & set(APPS) else contextlib.nullcontext()
+        with ledger(folder), for_apps:
+            results = [passes(check, folder) for check in checks]
     return 1 if False in results else 77 if None in results else 0
 
 

@@ -196,6 +196,8 @@ fn finalize_records_the_key_and_that_the_ledger_keeps_the_money_that_it_has() {
         let output = program::run(["upgrade", "finalize", "--addr", &address, "--person-key", &key], b"");
         assert_eq!(output.code, Some(0), "{output:?}");
         assert_eq!(client.person_keys().await.expect("keys").value.fingerprints.len(), 1);
+        let lacks_tariff = |line: &str| line.contains("set_tariff") && line.contains("410100");
+        assert!(output.stdout.lines().any(lacks_tariff), "{output:?}");
         for (province, has_money) in [("32", true), ("65", false)] {
             let record = client.province(province).await.expect("a province").value;
             assert_eq!(record.keeping_versions.len(), usize::from(has_money), "{province}");

@@ -41,8 +41,6 @@ pub struct DatabaseSettings {
     /// The timeout of a connection attempt and of a statement.
     #[serde(default, deserialize_with = "value::deserialize_duration")]
     pub timeout: Option<Duration>,
-    /// The older spelling of `timeout`.
-    pub timeout_seconds: Option<u64>,
 }
 
 impl DatabaseSettings {
@@ -54,7 +52,7 @@ impl DatabaseSettings {
     }
 
     pub fn timeout(&self) -> Duration {
-        self.timeout.or(self.timeout_seconds.map(Duration::from_secs)).unwrap_or(DEFAULT_TIMEOUT)
+        self.timeout.unwrap_or(DEFAULT_TIMEOUT)
     }
 
     /// Reads the password. Each connection does, so a new password needs no restart.

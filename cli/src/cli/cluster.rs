@@ -163,7 +163,7 @@ let learners = learners.len();
             let added = member.node;
             let reply = operator.add_learner(&member).await?;
             if wait {
-                operator.wait_for_catch_up(added, reply.index).await?;
+                operator.wait_for_catch_up(&member, reply.index).await?;
             }
             output.print(&reply, || {
                 show::line(tr!("{} has been a learner since index {}", node_label(added), reply.index));
@@ -268,7 +268,7 @@ async fn replace(nodes: &Nodes, lost: u64, member: &Member) -> Result<(), CliErr
     }
     let added = operator.add_learner(member).await?;
     show::line(tr!("{} is a member and is catching up", node_label(new)));
-    operator.wait_for_catch_up(new, added.index).await?;
+    operator.wait_for_catch_up(member, added.index).await?;
     // The autopilot may have given its vote to another node meanwhile.
     let members = operator.node.status().await?.nodes;
     if members.iter().any(|status| status.node == lost && status.voter) {
@@ -335,12 +335,12 @@ impl Operator {
     }
 
     /// Waits until a new member has applied a log index, even if the leader changes.
-    async fn wait_for_catch_up(&self, node: u64, index: u64) -> Result<(), CliError> {
+    async fn wait_for_catch_up(&self, member: &Member, index: u64) -> Result<(), CliError> {
+        let node = member.node;
         let mut client = self.node.cluster();
         let call_error = self.node.call_error("add-learner --wait");
         let started = Instant::now();
         let mut last_response = Instant::now();
-        let mut was_member = false;
         while started.elapsed() < CATCH_UP_TIMEOUT {
             match client.status(v1::StatusRequest::default()).await {
                 Ok(members) => {
@@ -349,12 +349,10 @@ impl Operator {
                     if members.as_ref().is_some_and(|status| status.applied_index >= index) {
                         return Ok(());
                     }
-                    // The node that is asked may learn of the new member a little later than the leader.
-                    if was_member && members.is_none() {
-                        let text = tr!("node {node} was removed meanwhile", node);
-                        return Err(call_error(proto::status::status(Reason::MemberUnknown, &text)));
+                    // The node that is asked may lag, or be starting. The leader refuses an id that was removed.
+                    if members.is_none() {
+                        self.add_learner(member).await?;
                     }
-                    was_member |= members.is_some();
                 }
                 Err(status) if last_response.elapsed() >= RESPONSE_TIMEOUT => return Err(call_error(status)),
                 Err(_) => {}

@@ -10,7 +10,6 @@ use comfy_table::Cell;
 use ledger::Month;
 use spreadsheet::yuan;
 use statement::rankings::{Ranking, Rankings, read_aid};
-use statement::risks::RiskReport;
 
 #[derive(Debug, clap::Args)]
 pub struct RisksArgs {
@@ -39,9 +38,7 @@ pub async fn run(args: RisksArgs) -> Result<Exit, CliError> {
     let month = node::wire::format_month(args.month);
     let report = Rankings::read(&client, args.month, args.rows.into()).await?;
     if args.output == Output::Json {
-        let mut json = RiskReport::read(&client, &month, args.rows.into()).await?.to_json();
-        json["aid"] = report.to_json();
-        show::line(json);
+        show::line(serde_json::json!({"aid": report.to_json()}));
         return Ok(Exit::Done);
     }
 

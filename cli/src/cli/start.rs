@@ -219,6 +219,11 @@ pub fn settings(config: &Config) -> Result<Settings, CliError> {
 fn keyring(config: &Config) -> Result<Keyring, CliError> {
     let folder = Path::new(config.text("certs"));
     Keyring::open_despite_bad_lists(folder).map_err(|cause| {
+        // The service is not started again after a wrong certificate, but must be when its disk is back.
+        let reads = std::fs::read_dir(folder).into_iter().flatten().map(|entry| std::fs::read(entry?.path()));
+        if reads.filter_map(Result::err).any(|error| node::host::is_disk_error(&error)) {
+            return CliError::new(Exit::InputOutput, cause.to_string());
+        }
         let error = unusable_certificates(&cause).because(tr!(
             "every connection needs certificates, so that only members of the ledger can connect"
         ));

@@ -160,7 +160,7 @@ fn quorum_advice(status: &v1::StatusResponse) -> Option<String> {
             silent
         )
     } else if !unreachable.is_empty() {
-        tr!("{what}; next: systemctl start gongji, on the machine of {silent}", consequence, unreachable)
+        tr!("{what}; next: systemctl restart gongji, on the machine of {silent}", consequence, unreachable)
     } else if !unfit.is_empty() {
         tr!("{what}; next: read the note on {unfit}", consequence, unfit)
     } else {
@@ -333,7 +333,7 @@ mod tests {
         assert!(rows[2].contains("江苏") && rows[2].contains("9af3c01e"), "{shown}");
         assert!(rows[4].contains("unreachable") && rows[4].contains("connection refused"), "{shown}");
         assert!(!rows[4].contains("9af3c01e"), "{shown}");
-        let next = "if another voter fails; next: systemctl start gongji, on the machine of 41000001 河南";
+        let next = "if another voter fails; next: systemctl restart gongji, on the machine of 41000001 河南";
         assert!(shown.contains(next), "{shown}");
         assert_eq!(exit(&status()), Exit::Done);
     }

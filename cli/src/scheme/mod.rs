@@ -155,7 +155,7 @@ pub enum PolicyStage {
     #[value(name = "2024-12")]
     Pilot,
     /// January 2026: no limits and no closed hours
-    #[value(name = "2026-01", alias = "2026")]
+    #[value(name = "2026-01")]
     Nation,
     /// The second wallet, since 16 October 2026: a donor binds a relative alone, and quotas can only
     /// be raised

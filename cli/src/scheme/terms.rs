@@ -25,13 +25,11 @@ pub fn transactions(file: impl TableInput) -> Result<Vec<Value>, String> {
             return Err(tr!("line {line}, column \"floor\": the amount is negative", line));
         }
         let flag = |column: &str, default: bool| {
-            reader.read(column, &tr!("yes or no"), |text| {
-                match (text, english_part(text.as_bytes()).as_str()) {
-                    ("", _) => Some(default),
-                    ("是" | "√", _) | (_, "yes" | "y" | "true" | "1") => Some(true),
-                    ("否" | "×", _) | (_, "no" | "n" | "false" | "0") => Some(false),
-                    _ => None,
-                }
+            reader.read(column, &tr!("yes or no"), |text| match (text, english_part(text).as_str()) {
+                ("", _) => Some(default),
+                ("是" | "√", _) | (_, "yes" | "y" | "true" | "1") => Some(true),
+                ("否" | "×", _) | (_, "no" | "n" | "false" | "0") => Some(false),
+                _ => None,
             })
         };
         let terms = json!({

@@ -25,7 +25,7 @@ async fn every_example_is_a_transaction_that_the_node_understands() {
     let examples = cluster.gongji(["submit", "--example", "all"]).await.out;
     let file = dir.path().join("examples.jsonl");
     std::fs::write(&file, &examples).expect("written");
-    let output = cluster.gongji(["submit", "--forecast", "--file", text(&file)]).await;
+    let output = cluster.gongji(["submit", "--dry-run", "--file", text(&file)]).await;
     assert_eq!(output.out.lines().count(), examples.lines().count(), "{output:?}");
     for (example, result) in examples.lines().zip(output.out.lines()) {
         let outcome: Value = serde_json::from_str(result).expect("JSON");

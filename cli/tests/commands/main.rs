@@ -30,7 +30,6 @@ mod program;
 mod rankings;
 mod reenter;
 mod restore;
-mod risks;
 mod send;
 #[path = "../../../node/tests/in_process/single_node.rs"]
 mod single_node;

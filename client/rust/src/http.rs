@@ -15,7 +15,7 @@ use tonic::codegen::http::{HeaderValue, Request, Response, StatusCode};
 use tonic::metadata::MetadataMap;
 use tonic::transport::Channel;
 
-/// The media type that asks for all fields of today's API.
+/// The media type without which a node of 0.6.0 leaves out fields below `/v1`.
 const ALL_FIELDS: &str = "application/vnd.gongji+json";
 
 impl Client {

@@ -18,7 +18,7 @@ const DEADLINE: Duration = Duration::from_secs(10);
 const RECORDS: &str = "activity applications areas cases cluster decisions holds institutions months offers payments persons \
     policy proofs provinces refunds relations server";
 /// The lists of a whole office below these, which no page needs.
-const BULK: [&str; 4] = ["accounts", "aid", "book-accounts", "risks"];
+const BULK: [&str; 3] = ["accounts", "aid", "book-accounts"];
 
 /// No header of the browser goes to the node, so nobody can choose another name.
 pub async fn pass_on(

@@ -34,7 +34,6 @@ pub mod diff;
 pub mod marks;
 pub mod rankings;
 pub mod read;
-pub mod risks;
 pub mod summary;
 
 mod forms;

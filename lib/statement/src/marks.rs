@@ -219,7 +219,7 @@ fn read_mark(reader: &TableReader<impl Read>) -> Result<Option<MarkEntry>, Strin
         return Ok(None);
     }
 
-    let parse_mark = |text: &str| words::parse(text.replace(':', "：").as_bytes(), &Mark::ALL, Mark::word);
+    let parse_mark = |text: &str| words::parse(&text.replace(':', "："), &Mark::ALL, Mark::word);
     let mark = reader.read("mark", &tr!("mark from the list, such as 确认"), parse_mark)?;
     let number = match mark {
 Mark::Dispute(_) if number.is_empty() => return Err(tr!("row {row} needs the case number of the dispute", row)),

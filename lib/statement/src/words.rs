@@ -82,13 +82,13 @@ pub fn chinese_part(text: &str) -> &str {
 }
 
 /// Finds the value whose `word` is in a text. The English part counts if there is one.
-pub fn parse<T: Copy>(text: &[u8], values: &[T], word: impl Fn(T) -> &'static str) -> Option<T> {
+pub fn parse<T: Copy>(text: &str, values: &[T], word: impl Fn(T) -> &'static str) -> Option<T> {
     let english = english_part(text);
     values.iter().copied().find(|value| {
         if english.is_empty() {
-            chinese_part(word(*value)).as_bytes() == text
+            chinese_part(word(*value)) == text
         } else {
-            english_part(word(*value).as_bytes()) == english
+            english_part(word(*value)) == english
         }
     })
 }
@@ -137,20 +137,18 @@ mod tests {
     #[test]
     fn words_are_read_back_by_their_english_in_any_encoding() {
         for value in Use::ALL {
-            assert_eq!(parse(usage(value).as_bytes(), &Use::ALL, usage), Some(value));
+            assert_eq!(parse(usage(value), &Use::ALL, usage), Some(value));
         }
         let kinds =
             [MovementKind::Payment, MovementKind::Refund, MovementKind::Undoing, MovementKind::Portability];
         for value in kinds {
-            assert_eq!(parse(kind(value).as_bytes(), &kinds, kind), Some(value));
+            assert_eq!(parse(kind(value), &kinds, kind), Some(value));
         }
-        // This is 支付 in GBK, the encoding of spreadsheets in China.
-        assert_eq!(parse(b"\xd6\xa7\xb8\xb6 Payment", &kinds, kind), Some(MovementKind::Payment));
-        assert_eq!(parse(b"\xd6\xa7\xb8a refund", &kinds, kind), Some(MovementKind::Refund));
-        assert_eq!(parse(b"payments", &kinds, kind), None);
-        assert_eq!(english_part("金额".as_bytes()), "");
-        assert_eq!(parse("支付".as_bytes(), &kinds, kind), Some(MovementKind::Payment));
-        assert_eq!(parse(b"", &kinds, kind), None);
+        assert_eq!(parse("支付 Payment", &kinds, kind), Some(MovementKind::Payment));
+        assert_eq!(parse("payments", &kinds, kind), None);
+        assert_eq!(english_part("金额"), "");
+        assert_eq!(parse("支付", &kinds, kind), Some(MovementKind::Payment));
+        assert_eq!(parse("", &kinds, kind), None);
         assert_eq!((chinese_part("支付 payment"), chinese_part("24-0-0")), ("支付", "24-0-0"));
     }
 

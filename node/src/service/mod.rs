@@ -144,9 +144,7 @@ impl Shared {
 
     /// True if this node has applied the activation of a rule level.
     fn is_level_active(&self, level: u16) -> bool {
-        // If the state is gone, the node stops and reports the reason elsewhere.
-        level == ::ledger::level::GENESIS
-            || self.state.reader().is_ok_and(|reader| reader.rule_level() >= level)
+        level == ::ledger::level::GENESIS || self.state.rule_level() >= level
     }
 
     /// Refuses transactions that a node with an older program could not read: see [`ActivateRules`].

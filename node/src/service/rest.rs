@@ -9,12 +9,11 @@
 //!     Query.ListObligations { month: "2026-10", payer_province: "32" }
 //! ```
 //!
-//! Each route exists below `/v1`, as the options have it, and below `/v2`. They differ only in the form of their
-//! responses: see `compatibility`. `docs/openapi.json` describes `/v2`. The tests make it from the same options.
+//! Each route exists below `/v1`, as the options have it, and below `/v2`. Both answer alike.
+//! `docs/openapi.json` describes `/v2`. The tests make it from the same options.
 
 mod applications;
 mod call;
-mod compatibility;
 mod feed_page;
 #[cfg(test)]
 mod limits;
@@ -31,7 +30,6 @@ use axum::Router;
 use axum::extract::{RawPathParams, Request};
 use axum::response::Response;
 use axum::routing::{MethodRouter, get, post};
-use compatibility::{ResponseForm, in_all_versions};
 use futures::future::BoxFuture;
 use percent_encoding::percent_decode_str;
 use prost_reflect::{DynamicMessage, Kind, MessageDescriptor, MethodDescriptor, ReflectMessage, Value};
@@ -66,20 +64,19 @@ const OPENAPI: &str = include_str!("../../../docs/openapi.json");
 
 /// Creates the routes for reading. Their requests must come through a port, which authenticates the client.
 pub(crate) fn routes(services: &LimitedRoutes) -> Router {
-    let unknown = async |request: Request| {
+    let unknown = async || {
         let detail = "there is nothing at this path: /openapi.json has all of them";
-        response::error_response(ResponseForm::of(&request), &Status::not_found(detail))
+        response::error_response(&Status::not_found(detail))
     };
     let description = async || ([("content-type", "application/json")], OPENAPI);
-    let new_id = async |request: Request| {
+    let new_id = async || {
         let id = json!({"request_id": Uuid::now_v7().to_string()});
-        response::json_response(ResponseForm::of(&request), StatusCode::OK, &id)
+        response::json_response(StatusCode::OK, &id)
     };
     let for_feed = services.clone();
     let feed_page = async move |request: Request| {
-        let form = ResponseForm::of(&request);
-        let page = handle_feed_page(form, for_feed, request).await;
-        page.unwrap_or_else(|status| response::error_response(form, &status))
+        let page = handle_feed_page(for_feed, request).await;
+        page.unwrap_or_else(|status| response::error_response(&status))
     };
     let router = Router::new().route("/openapi.json", get(description));
     let router = with_route(router, "/v1/{*path}", get(unknown));
@@ -88,9 +85,8 @@ pub(crate) fn routes(services: &LimitedRoutes) -> Router {
     paths("get").into_iter().fold(router, |router, (path, method)| {
         let services = services.clone();
         let handler = async move |parameters: RawPathParams, request: Request| {
-            let form = ResponseForm::of(&request);
-            let response = handle_get(form, services, &method, &parameters, request).await;
-            response.unwrap_or_else(|status| response::error_response(form, &status))
+            let response = handle_get(services, &method, &parameters, request).await;
+            response.unwrap_or_else(|status| response::error_response(&status))
         };
         with_route(router, &path, get(handler))
     })
@@ -98,7 +94,12 @@ pub(crate) fn routes(services: &LimitedRoutes) -> Router {
 
 /// Adds a route below each version's prefix.
 fn with_route(router: Router, path: &str, handler: MethodRouter) -> Router {
-    in_all_versions(path).iter().fold(router, |router, path| router.route(path, handler.clone()))
+    router.route(path, handler.clone()).route(&in_current_version(path), handler)
+}
+
+/// Returns the path below `/v2` for one below `/v1`.
+fn in_current_version(path: &str) -> String {
+    path.replacen("/v1/", "/v2/", 1)
 }
 
 /// Everything that clients may ask: gRPC, the routes for reading, and those for transactions.
@@ -113,9 +114,8 @@ impl ClientRoutes {
         let json = paths("post").into_iter().fold(routes(&services), |router, (path, method)| {
             let services = services.clone();
             let handler = async move |request: Request| {
-                let form = ResponseForm::of(&request);
-                let response = handle_post(form, services, &method, request).await;
-                response.unwrap_or_else(|status| response::error_response(form, &status))
+                let response = handle_post(services, &method, request).await;
+                response.unwrap_or_else(|status| response::error_response(&status))
             };
             with_route(router, &path, post(handler))
         });
@@ -126,7 +126,7 @@ impl ClientRoutes {
 
 async fn unknown_path(request: Request) -> Response {
     let detail = format!("{} {} does not exist: see /openapi.json", request.method(), request.uri().path());
-    response::error_response(ResponseForm::of(&request), &Status::not_found(detail))
+    response::error_response(&Status::not_found(detail))
 }
 
 async fn unknown_method(parameters: RawPathParams, request: Request) -> Response {
@@ -135,7 +135,7 @@ async fn unknown_method(parameters: RawPathParams, request: Request) -> Response
         return unknown_path(request).await;
     }
     let detail = format!("{} {} is not allowed: see /openapi.json", request.method(), request.uri().path());
-    response::method_not_allowed(ResponseForm::of(&request), &detail)
+    response::method_not_allowed(&detail)
 }
 
 impl Service<http::Request<Body>> for ClientRoutes {
@@ -153,19 +153,18 @@ impl Service<http::Request<Body>> for ClientRoutes {
             return self.grpc.call(request);
         }
         let ClientRoutes { grpc, mut json } = self.clone();
-        let form = ResponseForm::of(&request);
         Box::pin(async move {
             // Some clients lose an answer that comes before they have sent their whole body.
             let (head, body) = request.into_parts();
             let body = match grpc.read_body(Origin::of(&head.extensions), body).await {
                 Ok(body) => body,
-                Err(status) => return Ok(response::error_response(form, &status).map(Body::new)),
+                Err(status) => return Ok(response::error_response(&status).map(Body::new)),
             };
             let request = http::Request::from_parts(head, axum::body::Body::from(body));
             // A page in a browser must not use the certificate of its reader. Programs send no such header.
             if request.headers().contains_key("origin") || !has_local_host(&request) {
                 let refused = Status::permission_denied("pages in browsers must use the port of the console");
-                return Ok(response::error_response(form, &refused).map(Body::new));
+                return Ok(response::error_response(&refused).map(Body::new));
             }
             Service::call(&mut json, request).await.map(|response| response.map(Body::new))
         })
@@ -204,7 +203,6 @@ fn paths(option: &str) -> Vec<(String, MethodDescriptor)> {
 
 /// Calls a method with the parameters of a request.
 async fn handle_get(
-    form: ResponseForm,
     services: LimitedRoutes,
     method: &MethodDescriptor,
     parameters: &RawPathParams,
@@ -231,14 +229,14 @@ async fn handle_get(
                 let detail = "no decision is known: the transaction may still be on its way. Send it again with the same id";
                 return Err(status::status(Reason::OutcomeUnknown, detail));
             }
-            Ok(response::respond(form, &response))
+            Ok(response::respond(&response))
         };
         return messages.single(respond).await?;
     }
     match method.name() {
-        "Watch" => stream::watch(form, messages).await,
-        "Feed" => stream::feed(form, messages, last).await,
-        _ => stream::rows(form, messages).await,
+        "Watch" => stream::watch(messages).await,
+        "Feed" => stream::feed(messages, last).await,
+        _ => stream::rows(messages).await,
     }
 }
 
@@ -250,21 +248,16 @@ fn feed_method() -> MethodDescriptor {
 }
 
 /// Opens the feed, and closes it after one page.
-async fn handle_feed_page(
-    form: ResponseForm,
-    services: LimitedRoutes,
-    request: Request,
-) -> Result<Response, Status> {
+async fn handle_feed_page(services: LimitedRoutes, request: Request) -> Result<Response, Status> {
     let method = feed_method();
     let mut message = DynamicMessage::new(method.input());
     read_query(&mut message, request.uri())?;
     let messages = call::call(services, &method, &message, request.into_parts().0).await?;
-    feed_page::read(form, messages).await
+    feed_page::read(messages).await
 }
 
 /// Calls a method with the transactions in the body of a request. A single transaction is the whole body.
 async fn handle_post(
-    form: ResponseForm,
     services: LimitedRoutes,
     method: &MethodDescriptor,
     request: Request,
@@ -299,7 +292,7 @@ async fn handle_post(
     let response = async {
         call::call(services, method, &message, head)
             .await?
-            .single(move |message| response::respond(form, &message))
+            .single(move |message| response::respond(&message))
             .await
     };
     response.await.map_err(|status| match status::field_of(&status) {

@@ -9,7 +9,6 @@ use rustls::version::TLS13;
 use serde_json::{Value, json};
 
 const HERS: (&str, &str) = ("gongji-person", DAUGHTER);
-const ALL_FIELDS: (&str, &str) = ("accept", "application/vnd.gongji+json");
 
 /// Returns a ledger in which the daughter has bound her father, the app's connection, and their relation.
 async fn bound() -> (Fixture, Http, String) {
@@ -77,18 +76,16 @@ async fn all_lists_of_a_new_user_are_empty_and_only_for_her() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_application_is_pending_and_earlier_clients_get_what_they_got() {
+async fn an_application_is_pending_below_both_prefixes() {
     let (scene, mut app, relation) = bound().await;
     let transaction = set_quota(&scene, &relation);
     for call in ["transactions:forecast", "transactions"] {
         let current = app.post(&format!("/v2/{call}"), &[], &transaction).await.1["result"].take();
         assert_eq!(current["outcome"], "OUTCOME_PENDING", "{call}");
         assert_eq!(current["events"][0]["application_made"]["amount"], "400.00");
-        let open = app.post(&format!("/v1/{call}"), &[ALL_FIELDS], &transaction).await.1["result"].take();
-        assert_eq!(open["outcome"], "OUTCOME_DONE");
-        assert_eq!(open["events"][0]["application_made"]["amount"], "400.00");
-        let closed = app.post(&format!("/v1/{call}"), &[], &transaction).await.1["result"].take();
-        assert_eq!((&closed["outcome"], &closed["events"]), (&json!("OUTCOME_DONE"), &json!([{}])));
+        let first = app.post(&format!("/v1/{call}"), &[], &transaction).await.1["result"].take();
+        assert_eq!(first["outcome"], "OUTCOME_PENDING");
+        assert_eq!(first["events"][0]["application_made"]["amount"], "400.00");
     }
     let batch = app.post("/v2/transactions:batch", &[], &json!({"transactions": [transaction]})).await.1;
     let result = &batch["results"][0];
@@ -99,8 +96,6 @@ async fn an_application_is_pending_and_earlier_clients_get_what_they_got() {
     scene.cluster.done(jiangsu.decline_application(application, DeclineReason::AccountBlocked)).await;
     let current = hers(&mut app, &format!("/v2/applications/{application}")).await;
     assert_eq!(current["application"]["reason_text"]["zh"], "个人账户已止付");
-    let earlier = hers(&mut app, &format!("/v1/applications/{application}")).await;
-    assert_eq!(earlier["application"].get("reason_text"), None);
     scene.cluster.node.shutdown().await;
 }
 

@@ -103,14 +103,9 @@ async fn a_payment_is_done_once_however_often_it_is_posted() {
     let (code, _) = http.post("/v1/transactions", &[("idempotency-key", "7")], &same).await;
     assert_eq!(code, 400, "two ids");
 
-    // Generated clients of version 0.1 do not know the newer field `request_id` of a payment.
     let paid_at =
         format!("/v1/payments/{}", paid["events"][0]["settled"]["payment"].as_str().expect("an id"));
-    assert_eq!(http.get(&paid_at).await.1["payment"].get("request_id"), None);
-    let everything = [("accept", "application/vnd.gongji+json")];
-    let response = http.request("GET", &paid_at, &everything, "").await;
-    assert_eq!(response.headers()["content-type"], everything[0].1);
-    assert!(read(response).await.1["payment"]["request_id"].is_string());
+    assert!(http.get(&paid_at).await.1["payment"]["request_id"].is_string());
 
     let refund = json!({"request_id": cluster.id().to_string(), "caller": {"institution": HOSPITAL}, "refund": {"payment": "1-0"}});
     let (code, refused) = http.post("/v1/transactions", &[], &refund).await;

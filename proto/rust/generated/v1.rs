@@ -311,7 +311,7 @@ pub enum Reason {
     OriginalOutOfWindow = 624,
     /// Requests of this kind cannot be reversed.
     NotReversible = 625,
-    /// The refund cannot be reversed, because its money is no longer where it went.
+    /// The refund cannot be reversed, because its money is no longer where it went, or its bill has changed since.
     ReversalImpossible = 626,
     /// The correction is larger than what is left of the entries that it takes back.
     CorrectionTooLarge = 638,
@@ -11469,154 +11469,6 @@ impl ::prost::Name for CheckDonorsResponse {
         "/gongji.v1.CheckDonorsResponse".into()
     }
 }
-/// A request for the suspicious patterns of a month.
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct ListRisksRequest {
-    /// The month: "2026-10".
-    #[prost(string, tag = "1")]
-    pub month: ::prost::alloc::string::String,
-    /// The most rows of a page. 0 stands for 100, and 1000 is the limit.
-    #[prost(uint32, tag = "2")]
-    pub page_size: u32,
-    /// The `next_page_token` of the last page. Empty for the first page. All other fields must stay
-    /// the same.
-    #[prost(string, tag = "3")]
-    pub page_token: ::prost::alloc::string::String,
-    /// The consistency of the answer.
-    #[prost(message, optional, tag = "4")]
-    pub consistency: ::core::option::Option<Consistency>,
-}
-impl ::prost::Name for ListRisksRequest {
-    const NAME: &'static str = "ListRisksRequest";
-    const PACKAGE: &'static str = "gongji.v1";
-    fn full_name() -> ::prost::alloc::string::String {
-        "gongji.v1.ListRisksRequest".into()
-    }
-    fn type_url() -> ::prost::alloc::string::String {
-        "/gongji.v1.ListRisksRequest".into()
-    }
-}
-/// A page of suspicious patterns.
-#[derive(Clone, PartialEq, ::prost::Message)]
-pub struct ListRisksResponse {
-    /// The origin of the answer.
-    #[prost(message, optional, tag = "1")]
-    pub header: ::core::option::Option<ReplyHeader>,
-    /// The persons.
-    #[prost(message, repeated, tag = "2")]
-    pub risks: ::prost::alloc::vec::Vec<Risk>,
-    /// The token of the next page. Empty after the last one.
-    #[prost(string, tag = "3")]
-    pub next_page_token: ::prost::alloc::string::String,
-}
-impl ::prost::Name for ListRisksResponse {
-    const NAME: &'static str = "ListRisksResponse";
-    const PACKAGE: &'static str = "gongji.v1";
-    fn full_name() -> ::prost::alloc::string::String {
-        "gongji.v1.ListRisksResponse".into()
-    }
-    fn type_url() -> ::prost::alloc::string::String {
-        "/gongji.v1.ListRisksResponse".into()
-    }
-}
-/// A person whose relations look like abuse. It is a reason to look, and proves nothing.
-#[derive(Clone, PartialEq, ::prost::Message)]
-pub struct Risk {
-    /// The person: a UUID.
-    #[prost(string, tag = "1")]
-    pub person: ::prost::alloc::string::String,
-    /// The sum of the points of all patterns.
-    #[prost(uint32, tag = "2")]
-    pub points: u32,
-    /// The patterns that were found.
-    #[prost(message, repeated, tag = "3")]
-    pub patterns: ::prost::alloc::vec::Vec<RiskPattern>,
-    /// What the relations of these patterns have paid in the month, less refunds, in yuan.
-    #[prost(string, tag = "4")]
-    pub amount: ::prost::alloc::string::String,
-    /// These relations: the 20 that have paid most.
-    #[prost(message, repeated, tag = "5")]
-    pub relations: ::prost::alloc::vec::Vec<RiskRelation>,
-    /// Their 20 largest payments of the month.
-    #[prost(message, repeated, tag = "6")]
-    pub payments: ::prost::alloc::vec::Vec<RiskPayment>,
-}
-impl ::prost::Name for Risk {
-    const NAME: &'static str = "Risk";
-    const PACKAGE: &'static str = "gongji.v1";
-    fn full_name() -> ::prost::alloc::string::String {
-        "gongji.v1.Risk".into()
-    }
-    fn type_url() -> ::prost::alloc::string::String {
-        "/gongji.v1.Risk".into()
-    }
-}
-/// One rule of the risk report that a person meets.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct RiskPattern {
-    /// The rule.
-    #[prost(enumeration = "RiskKind", tag = "1")]
-    pub kind: i32,
-    /// The number of relatives or quotas that the rule counts.
-    #[prost(uint32, tag = "2")]
-    pub count: u32,
-}
-impl ::prost::Name for RiskPattern {
-    const NAME: &'static str = "RiskPattern";
-    const PACKAGE: &'static str = "gongji.v1";
-    fn full_name() -> ::prost::alloc::string::String {
-        "gongji.v1.RiskPattern".into()
-    }
-    fn type_url() -> ::prost::alloc::string::String {
-        "/gongji.v1.RiskPattern".into()
-    }
-}
-/// A relation in the evidence of a risk.
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct RiskRelation {
-    /// The relation.
-    #[prost(message, optional, tag = "1")]
-    pub relation: ::core::option::Option<Relation>,
-    /// The clerk who has bound it, such as "staff/320500/li.na". Empty if no clerk is recorded.
-    #[prost(string, tag = "2")]
-    pub staff: ::prost::alloc::string::String,
-}
-impl ::prost::Name for RiskRelation {
-    const NAME: &'static str = "RiskRelation";
-    const PACKAGE: &'static str = "gongji.v1";
-    fn full_name() -> ::prost::alloc::string::String {
-        "gongji.v1.RiskRelation".into()
-    }
-    fn type_url() -> ::prost::alloc::string::String {
-        "/gongji.v1.RiskRelation".into()
-    }
-}
-/// A payment in the evidence of a risk.
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct RiskPayment {
-    /// Its id: "INDEX-PLACE".
-    #[prost(string, tag = "1")]
-    pub payment: ::prost::alloc::string::String,
-    /// The time.
-    #[prost(message, optional, tag = "2")]
-    pub at: ::core::option::Option<::prost_types::Timestamp>,
-    /// The institution's code. Empty for a premium.
-    #[prost(string, tag = "3")]
-    pub institution: ::prost::alloc::string::String,
-    /// The part that the suspicious relations have paid, less refunds, in yuan.
-    #[prost(string, tag = "4")]
-    pub amount: ::prost::alloc::string::String,
-}
-impl ::prost::Name for RiskPayment {
-    const NAME: &'static str = "RiskPayment";
-    const PACKAGE: &'static str = "gongji.v1";
-    fn full_name() -> ::prost::alloc::string::String {
-        "gongji.v1.RiskPayment".into()
-    }
-    fn type_url() -> ::prost::alloc::string::String {
-        "/gongji.v1.RiskPayment".into()
-    }
-}
 /// The request of `Query.ListAid`.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ListAidRequest {
@@ -11814,7 +11666,8 @@ pub struct Restore {
     /// Its time, by the clock of the machine that has done it.
     #[prost(message, optional, tag = "1")]
     pub restored_at: ::core::option::Option<::prost_types::Timestamp>,
-    /// The time of the last payment that it has kept, or the beginning of 1970. Only later ones can be lost.
+    /// The time of the last payment that it has kept, or the beginning of 1970. Only later ones can be lost. While a province
+    /// has not caught up with an earlier restore, it is the time of that one's loss.
     #[prost(message, optional, tag = "2")]
     pub lost_after: ::core::option::Option<::prost_types::Timestamp>,
     /// The provinces that have not reported that they have caught up, by their two digits.
@@ -12388,51 +12241,6 @@ impl ClearingType {
             "CLEARING_TYPE_DEFERRED" => Some(Self::Deferred),
             "CLEARING_TYPE_RESIDENT_PREMIUM" => Some(Self::ResidentPremium),
             "CLEARING_TYPE_CARE_PREMIUM" => Some(Self::CarePremium),
-            _ => None,
-        }
-    }
-}
-/// A rule of the risk report.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
-#[repr(i32)]
-pub enum RiskKind {
-    /// Not specified.
-    Unspecified = 0,
-    /// More than one spouse.
-    Spouses = 1,
-    /// More than two parents.
-    Parents = 2,
-    /// More than four grandparents.
-    Grandparents = 3,
-    /// More than eight donors.
-    Donors = 4,
-    /// A quota was granted, spent, and unbound within a week.
-    CashOut = 5,
-}
-impl RiskKind {
-    /// String value of the enum field names used in the ProtoBuf definition.
-    ///
-    /// The values are not transformed in any way and thus are considered stable
-    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
-    pub fn as_str_name(&self) -> &'static str {
-        match self {
-            Self::Unspecified => "RISK_KIND_UNSPECIFIED",
-            Self::Spouses => "RISK_KIND_SPOUSES",
-            Self::Parents => "RISK_KIND_PARENTS",
-            Self::Grandparents => "RISK_KIND_GRANDPARENTS",
-            Self::Donors => "RISK_KIND_DONORS",
-            Self::CashOut => "RISK_KIND_CASH_OUT",
-        }
-    }
-    /// Creates an enum from field names used in the ProtoBuf definition.
-    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
-        match value {
-            "RISK_KIND_UNSPECIFIED" => Some(Self::Unspecified),
-            "RISK_KIND_SPOUSES" => Some(Self::Spouses),
-            "RISK_KIND_PARENTS" => Some(Self::Parents),
-            "RISK_KIND_GRANDPARENTS" => Some(Self::Grandparents),
-            "RISK_KIND_DONORS" => Some(Self::Donors),
-            "RISK_KIND_CASH_OUT" => Some(Self::CashOut),
             _ => None,
         }
     }
@@ -13531,31 +13339,6 @@ pub mod query_client {
                 .insert(GrpcMethod::new("gongji.v1.Query", "CheckDonors"));
             self.inner.unary(req, path, codec).await
         }
-        /// The persons whose relations and payments of a month look like abuse, in no order. Only records
-        /// that the caller may read count. Each page examines some payments, and may be empty.
-        pub async fn list_risks(
-            &mut self,
-            request: impl tonic::IntoRequest<super::ListRisksRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListRisksResponse>,
-            tonic::Status,
-        > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Query/ListRisks",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "ListRisks"));
-            self.inner.unary(req, path, codec).await
-        }
         /// The aid that a month has paid for outpatients and at pharmacies, less refunds, in the order of the
         /// log. Only what the caller may read is listed. Each page examines some payments, and may be empty.
         pub async fn list_aid(
@@ -14063,17 +13846,6 @@ pub mod query_server {
             request: tonic::Request<super::CheckDonorsRequest>,
         ) -> std::result::Result<
             tonic::Response<super::CheckDonorsResponse>,
-            tonic::Status,
-        > {
-            Err(tonic::Status::unimplemented("Not yet implemented"))
-        }
-        /// The persons whose relations and payments of a month look like abuse, in no order. Only records
-        /// that the caller may read count. Each page examines some payments, and may be empty.
-        async fn list_risks(
-            &self,
-            request: tonic::Request<super::ListRisksRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListRisksResponse>,
             tonic::Status,
         > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
@@ -15935,49 +15707,6 @@ pub mod query_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = CheckDonorsSvc(inner);
-                        let codec = crate::counted::Counted::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/gongji.v1.Query/ListRisks" => {
-                    #[allow(non_camel_case_types)]
-                    struct ListRisksSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::ListRisksRequest>
-                    for ListRisksSvc<T> {
-                        type Response = super::ListRisksResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::ListRisksRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::list_risks(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = ListRisksSvc(inner);
                         let codec = crate::counted::Counted::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
@@ -21651,7 +21380,7 @@ pub struct NodeStatusResponse {
     /// since its start, or since the autopilot was set. Only with `status`.
     #[prost(uint64, optional, tag = "14")]
     pub led_ago_ms: ::core::option::Option<u64>,
-    /// The members to which its last call has failed. Only with `status`.
+    /// The members to which its last call has failed. Nodes before 0.7.0 send them only with `status`.
     #[prost(uint64, repeated, tag = "15")]
     pub unreachable: ::prost::alloc::vec::Vec<u64>,
     /// The memberships before `membership`. Only with that.

@@ -172,6 +172,14 @@ test('the nation closes the month with a second person', async () => {
 
 test('the tab of the open page asks for it again', () => follow(jiangsu.finance, '月结', '1 项待办'));
 
+test('a province is told of the areas that lack a tariff for the coming year', async () => {
+  const year = Number(dayAt(Date.now()).slice(0, 4)) + 1, effective = new Date(Date.now() + DAY_MS).toISOString();
+  assert.match(await look(henan.finance), new RegExp(`尚未设置 ${year} 年居民医保缴费标准.*郑州.*洛阳`));
+  submit({ caller: { province: '41' }, set_tariff: { area: ZHENGZHOU, premium: 'PREMIUM_RESIDENT', year, exactly: '400.00', effective } });
+  await look(henan.finance, `month/${MONTH}`);
+  assert.match(await look(henan.finance), /无法在应用中缴费：\s*河南洛阳/);
+});
+
 test('both sides download their files, which agree with their pages after the advance', async () => {
   await bothRead({ paid: 0, unconfirmed: 950, received: 0 });
   const { finance } = jiangsu, stem = `gongji-${MONTH}-32`;

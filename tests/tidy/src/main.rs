@@ -151,7 +151,16 @@ fn the_first_build_has_no_drivers_for_databases() {
 #[test]
 fn the_sdk_switches_on_no_features_for_tests() {
     let mut cargo = Command::new(env!("CARGO"));
-    cargo.args(["tree", "--locked", "--package", "client", "--edges", "no-dev", "--format", "{p} {f}"]);
+    cargo.args([
+        "tree",
+        "--locked",
+        "--package",
+        "gongji-client",
+        "--edges",
+        "no-dev",
+        "--format",
+        "{p} {f}",
+    ]);
     let tree =
         String::from_utf8(cargo.current_dir(root()).output().expect("cargo runs").stdout).expect("text");
     assert!(

@@ -45,10 +45,8 @@ fn until(text: &str) -> Result<Until, String> {
 
 /// Reads a time. One without a zone is Beijing time.
 pub fn parse_time(text: &str) -> Option<Stamp> {
-    let (day, time) = text.trim().split_once(['T', ' '])?;
-    let seconds = if time.len() == "09:30".len() { ":00" } else { "" };
-    let zone = if time.contains(['Z', '+', '-']) { "" } else { "+08:00" };
-    node::wire::stamp_from_proto("until", &format!("{day}T{time}{seconds}{zone}").parse().ok()?).ok()
+    let time = std::time::SystemTime::try_from(spreadsheet::text::parse_time(text)?).ok()?;
+    node::wire::stamp_from_proto("until", &time.into()).ok()
 }
 
 impl Choice {

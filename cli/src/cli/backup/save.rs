@@ -16,7 +16,7 @@ use node::offline::backup::{BACKUP_EXTENSION, BackupFolder, CHANGES_EXTENSION, R
 use node::state::backup::{self, BackupHead};
 use proto::v1;
 use std::path::{Path, PathBuf};
-use tonic::{Code, Status};
+use tonic::Status;
 
 /// A backup in its file.
 pub(super) struct SavedBackup {
@@ -78,11 +78,6 @@ pub(super) async fn save(nodes: &Nodes, out: &Path, changes: bool) -> Result<Exi
 /// Tells the cluster that a backup is stored and verified.
 pub(super) async fn confirm(nodes: &Nodes, head: &BackupHead) -> Result<Exit, CliError> {
     let tell = async |node: &Connection| {
-        // An older node has counted the backup when it sent it.
-        let version = node.server_info("backup").await?.version;
-        if ["0.1.", "0.2.", "0.3.", "0.4."].iter().any(|older| version.starts_with(older)) {
-            return Ok(());
-        }
         let request = v1::ConfirmBackupRequest { cluster: head.cluster.clone() };
         node.cluster().confirm_backup(request).await.map(drop).map_err(|status| backup_error(&status, node))
     };
@@ -159,17 +154,8 @@ async fn request_backup(
     since: Option<u64>,
 ) -> Result<BoxStream<'static, Result<v1::BackupResponse, Status>>, Status> {
     if let Some(since) = since {
-        match node.cluster().backup_changes(v1::BackupChangesRequest { since }).await {
-            Ok(responses) => {
-                return Ok(responses
-                    .into_inner()
-                    .map_ok(|response| response.backup.unwrap_or_default())
-                    .boxed());
-            }
-            // An older program does not know the method, and so gives nobody the right to call it.
-            Err(status) if matches!(status.code(), Code::Unimplemented | Code::PermissionDenied) => {}
-            Err(status) => return Err(status),
-        }
+        let responses = node.cluster().backup_changes(v1::BackupChangesRequest { since }).await?.into_inner();
+        return Ok(responses.map_ok(|response| response.backup.unwrap_or_default()).boxed());
     }
     Ok(node.cluster().backup(v1::BackupRequest {}).await?.into_inner().boxed())
 }
@@ -210,8 +196,6 @@ async fn save_from(
                     Some(Fault::corrupt(path.display(), format!("it has log index {}", found.index), ""));
             }
             Ok(head) => {
-                // An older node counts a backup only once it was received to its end.
-                while next_message(&mut responses, node).await?.is_some() {}
                 proof.complete(&path, &head).await?;
                 touch(&path);
                 return Ok(SavedBackup { path, head, is_new: false });

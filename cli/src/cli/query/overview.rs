@@ -117,10 +117,7 @@ pub(super) async fn relations(
             let request = v1::ListRelationsRequest { person, side, ended, ..Default::default() };
             let listing = pages!(runner.list_relations(request) -> "relations");
             header = listing.header;
-            // An older node ignores `ended`, and lists the present relations again.
-            found.extend(
-                listing.records.into_iter().filter(|relation| relation["finished_at"].is_null() != ended),
-            );
+            found.extend(listing.records);
         }
     }
     let [present, ended] = lists;

@@ -45,9 +45,6 @@ pub(super) fn record(payment: &Value) -> String {
 pub(super) fn row(payment: &Value) -> Value {
     let mut flat = payment.clone();
     flat["own"] = if is_own_part_unknown(payment) { Value::Null } else { payment["own"]["amount"].clone() };
-    // Older nodes do not add up the donors' parts.
-    let aid = rows(&payment["legs"]).iter().filter_map(|leg| fen(&leg["amount"])).sum();
-    flat["aid"] = yuan::text(aid).into();
     flat["obstacles"] = reasons_for_cash(payment).into();
     flat[tr!("remarks")] = remarks(payment).into();
     without_hidden_sums(flat)

@@ -150,7 +150,7 @@ async fn other_sites_can_only_link_to_the_page() {
 
     // The way to the nodes takes neither transactions nor streams.
     assert_eq!(li.post("/v1/transactions", json!({})).await.status, 405);
-    for path in ["feed", "events?from_index=1", "areas/320500/accounts", "months/2026-10/%72isks"] {
+    for path in ["feed", "events?from_index=1", "areas/320500/accounts", "months/2026-10/%61id"] {
         li.get(&format!("/v1/{path}")).await.refused(404, "NOT_FOUND");
     }
     assert_eq!(ledger.unused().await, "400.00");

@@ -393,15 +393,9 @@ fn read_private(path: &Path) -> io::Result<Vec<u8>> {
 
 /// A file without the byte order mark of Notepad or PowerShell, in UTF-8. DER never begins with one.
 fn strip_byte_order_mark(bytes: Vec<u8>) -> Vec<u8> {
-    let utf16 = |text: &[u8], unit: fn([u8; 2]) -> u16| {
-        let units: Vec<u16> = text.chunks_exact(2).map(|two| unit([two[0], two[1]])).collect();
-        String::from_utf16_lossy(&units).into_bytes()
-    };
-    match bytes.as_slice() {
-        [0xef, 0xbb, 0xbf, text @ ..] => text.to_vec(),
-        [0xff, 0xfe, text @ ..] => utf16(text, u16::from_le_bytes),
-        [0xfe, 0xff, text @ ..] => utf16(text, u16::from_be_bytes),
-        _ => bytes,
+    match encoding_rs::Encoding::for_bom(&bytes) {
+        Some((encoding, _)) => encoding.decode(&bytes).0.into_owned().into_bytes(),
+        None => bytes,
     }
 }
 

@@ -198,7 +198,7 @@ fn next_row(
             continue;
         }
 
-        let parse_use = |text: &str| words::parse(text.as_bytes(), &Use::ALL, words::usage);
+        let parse_use = |text: &str| words::parse(text, &Use::ALL, words::usage);
         let usage = reader.read("use", &tr!("use such as 零售药店 pharmacy"), parse_use)?;
         let id = RowId::read(reader)?;
         let fen = reader.fen("amount")?;

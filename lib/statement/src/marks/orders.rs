@@ -76,7 +76,7 @@ pub fn read<R: TableInput>(open: impl Fn() -> Result<R, String>) -> Result<Vec<O
 }
 
 fn direction(reader: &TableReader<impl Read>) -> Result<Direction, String> {
-    let parse_direction = |text: &str| words::parse(text.as_bytes(), &Direction::ALL, Direction::word);
+    let parse_direction = |text: &str| words::parse(text, &Direction::ALL, Direction::word);
     reader.read("direction", &tr!("direction such as 应付"), parse_direction)
 }
 

@@ -314,14 +314,6 @@ impl pb::query_server::Query for QueryService {
         answer(asked, |request| call.check_donors(request)).await
     }
 
-    async fn list_risks(
-        &self,
-        asked: Request<pb::ListRisksRequest>,
-    ) -> Answered<Response<pb::ListRisksResponse>> {
-        let call = QueryCall::new(&self.shared, Viewer::of(&asked)?);
-        answer(asked, |request| call.list_risks(request)).await
-    }
-
     async fn list_aid(&self, asked: Request<pb::ListAidRequest>) -> Answered<Response<pb::ListAidResponse>> {
         let call = QueryCall::new(&self.shared, Viewer::of(&asked)?);
         answer(asked, |request| call.list_aid(request)).await

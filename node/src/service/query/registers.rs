@@ -42,21 +42,31 @@ impl QueryCall<'_> {
         }
         let mut lost_bills = Vec::new();
         let mut withdrawn_at = None;
+        let mut own_provinces: Vec<u8> = self.viewer.identity().gateway_provinces().collect();
         if !request.institution.is_empty() {
             let institution =
                 wire::institution_from_proto("institution", &request.institution).map_err(invalid_field)?;
+            if let Some(record) = reader.institutions.get(institution) {
+                own_provinces = vec![record.area.province().code()];
+            }
             if self.viewer.is_party(&reader, &Parties::institution(institution)) {
                 let bills = catch_up::lost_bills(&reader, institution).take(MAX_LOST_BILLS);
                 lost_bills.extend(bills.map(|bill| bill.as_str().to_owned()));
                 withdrawn_at = catch_up::withdrawn_at(&reader, institution).map(wire::stamp_to_proto);
             }
         }
-        let restore = self.shared.last_restore(&reader).map(|restore| pb::Restore {
-            lost_bills,
-            withdrawn_at,
-            restored_at: Some(wire::stamp_to_proto(restore.at)),
-            lost_after: Some(wire::stamp_to_proto(restore.lost_after)),
-            catching_up: restore.provinces_catching_up(&reader).iter().map(ToString::to_string).collect(),
+        let restore = self.shared.last_restore(&reader).map(|restore| {
+            let mut provinces = restore.provinces_catching_up(&reader);
+            let catching_up = provinces.iter().map(ToString::to_string).collect();
+            // A gateway's claims must not wait for the earlier loss of another province.
+            provinces.retain(|province| own_provinces.is_empty() || own_provinces.contains(&province.code()));
+            pb::Restore {
+                lost_bills,
+                withdrawn_at,
+                restored_at: Some(wire::stamp_to_proto(restore.at)),
+                lost_after: Some(wire::stamp_to_proto(restore.unfinished_loss(&reader, &provinces))),
+                catching_up,
+            }
         });
         Ok(pb::GetRestoreResponse { header, restore })
     }

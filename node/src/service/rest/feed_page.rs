@@ -1,7 +1,6 @@
 //! Reads one page of the feed. Generated clients wait for the end of a response, so they cannot follow a stream.
 
 use super::call::ResponseMessages;
-use super::compatibility::ResponseForm;
 use super::response::respond;
 use axum::response::Response;
 use prost::Message;
@@ -14,7 +13,7 @@ use tonic::Status;
 const MAX_SEARCH: Duration = Duration::from_secs(1);
 
 /// Returns the next whole entries that have events, or an empty page.
-pub(super) async fn read(form: ResponseForm, mut messages: ResponseMessages) -> Result<Response, Status> {
+pub(super) async fn read(mut messages: ResponseMessages) -> Result<Response, Status> {
     let started = Instant::now();
     let ended = || Status::unavailable("the feed has ended");
     // The first heartbeat is sent before the journal is read.
@@ -25,7 +24,7 @@ pub(super) async fn read(form: ResponseForm, mut messages: ResponseMessages) -> 
         let part = FeedResponse::decode(encoded).map_err(|error| Status::internal(error.to_string()))?;
         if append(&mut page, part, started.elapsed() > MAX_SEARCH) {
             let encoded = std::mem::take(&mut page).encode_to_vec();
-            return messages.convert(encoded.into(), move |page| respond(form, &page)).await;
+            return messages.convert(encoded.into(), move |page| respond(&page)).await;
         }
     }
 }

@@ -1,8 +1,8 @@
 //! Writes `docs/openapi.json` from the routes and the descriptors of the API, and checks that it is current.
 
-use super::compatibility::{self, in_current_version};
 use super::limits::Limits;
 use super::{FEED_PAGE_PATH, REQUEST_ID_PATH, applications, feed_method, operations, paths};
+use super::{OPENAPI, in_current_version};
 use prost_reflect::{
     EnumDescriptor, FieldDescriptor, FileDescriptor, Kind, MessageDescriptor, MethodDescriptor,
 };
@@ -118,9 +118,7 @@ impl Schemas {
         let is_required = |field: &FieldDescriptor| match side {
             Side::Request => self.limits.is_required(field),
             // Older nodes do not send what was added later.
-            Side::Answer => {
-                !field.supports_presence() && compatibility::was_released(message.name(), field.name())
-            }
+            Side::Answer => !field.supports_presence() && is_promised(message, field),
         };
         let required: Vec<Value> =
             message.fields().filter(is_required).map(|field| field.name().into()).collect();
@@ -376,6 +374,14 @@ fn document(routes: &[Route]) -> Value {
             "schemas": all,
         },
     })
+}
+
+/// True if the committed description demands this field of an answer.
+fn is_promised(message: &MessageDescriptor, field: &FieldDescriptor) -> bool {
+    static COMMITTED: std::sync::LazyLock<Value> =
+        std::sync::LazyLock::new(|| serde_json::from_str(OPENAPI).expect("the description is JSON"));
+    let required = COMMITTED["components"]["schemas"][message.name()]["required"].as_array();
+    required.is_some_and(|required| required.contains(&field.name().into()))
 }
 
 #[test]

@@ -55,7 +55,7 @@ const TAGS: &[Tag] = &[
     Tag {
         name: "Audit",
         description: "Proofs and senders of decisions.",
-        operations: "Prove GetHead GetDecision ListDecisions ListRisks ListAid",
+        operations: "Prove GetHead GetDecision ListDecisions ListAid",
     },
     Tag {
         name: "Cluster",

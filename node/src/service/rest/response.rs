@@ -3,9 +3,9 @@
 //! Status 200 stands for an answer that is final. So a program that retries after anything else,
 //! with the same request id, never takes an unknown outcome for a refusal.
 
-use super::compatibility::ResponseForm;
+use super::applications;
 use axum::response::{IntoResponse, Response};
-use prost_reflect::{DynamicMessage, ReflectMessage};
+use prost_reflect::DynamicMessage;
 use proto::catalogue::{self, ReasonText};
 use proto::status;
 use proto::v1::{Outcome, Reason};
@@ -26,12 +26,12 @@ const NOT_FINAL: [Reason; 5] = [
 
 /// Writes a message as a response. A result that is not final makes it an error, which still has all
 /// results.
-pub(super) fn respond(form: ResponseForm, message: &DynamicMessage) -> Response {
+pub(super) fn respond(message: &DynamicMessage) -> Response {
     let mut body = json::write(message, false);
     add_reason_texts(&mut body);
+    applications::explain(&mut body);
     let Some(reason) = provisional_reason(&body) else {
-        form.adapt(message.descriptor().name(), &mut body);
-        return json_response(form, StatusCode::OK, &body);
+        return json_response(StatusCode::OK, &body);
     };
     let (mut code, mut error) = error_to_json(&status::status(reason, ""));
     if reason != Reason::OutcomeUnknown {
@@ -43,24 +43,22 @@ pub(super) fn respond(form: ResponseForm, message: &DynamicMessage) -> Response 
     body["error"] = error;
     let results = body["results"].as_array().into_iter().flatten();
     let retry_after = results.filter_map(|result| result["retry_after_ms"].as_u64()).max();
-    form.adapt("ErrorAnswer", &mut body);
-    with_retry_after(json_response(form, code, &body), retry_after.map(Duration::from_millis))
+    with_retry_after(json_response(code, &body), retry_after.map(Duration::from_millis))
 }
 
 /// Writes an error as a response.
-pub(super) fn error_response(form: ResponseForm, status: &Status) -> Response {
+pub(super) fn error_response(status: &Status) -> Response {
     let (code, error) = error_to_json(status);
-    let mut body = json!({"error": error});
-    form.adapt("ErrorAnswer", &mut body);
-    with_retry_after(json_response(form, code, &body), status::pause_of(status))
+    let body = json!({"error": error});
+    with_retry_after(json_response(code, &body), status::pause_of(status))
 }
 
 /// Refuses a method that a path does not have.
-pub(super) fn method_not_allowed(form: ResponseForm, text: &str) -> Response {
+pub(super) fn method_not_allowed(text: &str) -> Response {
     let code = StatusCode::METHOD_NOT_ALLOWED;
     let (_, mut error) = error_to_json(&Status::unimplemented(text));
     error["code"] = code.as_u16().into();
-    json_response(form, code, &json!({"error": error}))
+    json_response(code, &json!({"error": error}))
 }
 
 /// Adds the header `Retry-After`, which counts whole seconds.
@@ -71,8 +69,8 @@ fn with_retry_after(mut response: Response, retry_after: Option<Duration>) -> Re
     response
 }
 
-pub(super) fn json_response(form: ResponseForm, code: StatusCode, body: &Value) -> Response {
-    let headers = [("content-type", form.media_type()), ("cache-control", "no-store")];
+pub(super) fn json_response(code: StatusCode, body: &Value) -> Response {
+    let headers = [("content-type", "application/json"), ("cache-control", "no-store")];
     let mut response = (code, headers, body.to_string()).into_response();
     if code == StatusCode::UNAUTHORIZED {
         // HTTP wants a scheme here, and has none for certificates.

@@ -1,13 +1,13 @@
 //! Responses of several messages: server-sent events, and one long list.
 
+use super::applications;
 use super::call::ResponseMessages;
-use super::compatibility::ResponseForm;
 use super::response::{add_reason_texts, error_to_json};
 use axum::body::Body;
 use axum::response::{IntoResponse, Response};
 use futures::StreamExt;
 use futures::stream::unfold;
-use prost_reflect::{DynamicMessage, ReflectMessage};
+use prost_reflect::DynamicMessage;
 use proto::status;
 use serde_json::{Value, json};
 use std::io;
@@ -56,25 +56,19 @@ fn parse_event_id(id: &str) -> Option<EventId> {
 
 /// Sends the entries of a watch as server-sent events, each with its log index as id. If there is nothing
 /// new, the id alone is sent, so that a client goes on from there after a lost connection.
-pub(super) async fn watch(form: ResponseForm, messages: ResponseMessages) -> Result<Response, Status> {
-    server_sent_events(form, messages, move |message| watch_event(form, message)).await
+pub(super) async fn watch(messages: ResponseMessages) -> Result<Response, Status> {
+    server_sent_events(messages, watch_event).await
 }
 
 /// Sends each event of a feed as a server-sent event with its own id. The index of the last whole entry
-/// follows as an id alone. The first release had no feed, so it never has the closed form.
-pub(super) async fn feed(
-    form: ResponseForm,
-    messages: ResponseMessages,
-    last: Option<LastEvent>,
-) -> Result<Response, Status> {
-    let form = if form == ResponseForm::Closed { ResponseForm::Open } else { form };
+/// follows as an id alone.
+pub(super) async fn feed(messages: ResponseMessages, last: Option<LastEvent>) -> Result<Response, Status> {
     let last_seen = last.and_then(|last| last.within);
-    server_sent_events(form, messages, move |message| feed_events(form, message, last_seen)).await
+    server_sent_events(messages, move |message| feed_events(message, last_seen)).await
 }
 
 /// Sends a text for each message, and an error as the last event.
 async fn server_sent_events(
-    form: ResponseForm,
     mut messages: ResponseMessages,
     write: impl Fn(&DynamicMessage) -> String + Copy + Send + Sync + 'static,
 ) -> Result<Response, Status> {
@@ -91,8 +85,7 @@ async fn server_sent_events(
                 Ok(text) => Some((text?, (None, messages))),
                 // The next call ends the response.
                 Err(status) => {
-                    let mut text = json!({"error": error_to_json(&status).1});
-                    form.adapt("ErrorAnswer", &mut text);
+                    let text = json!({"error": error_to_json(&status).1});
                     Some((format!("event: error\ndata: {text}\n\n"), (Some(Ok(None)), messages)))
                 }
             }
@@ -107,10 +100,10 @@ fn parse_u64(value: &Value) -> u64 {
 }
 
 /// Writes the events of a `FeedResponse` that follow the last one that the client has seen.
-fn feed_events(form: ResponseForm, message: &DynamicMessage, last_seen: Option<EventId>) -> String {
+fn feed_events(message: &DynamicMessage, last_seen: Option<EventId>) -> String {
     let mut message = json::write(message, false);
     add_reason_texts(&mut message);
-    form.adapt("FeedResponse", &mut message);
+    applications::explain(&mut message);
     let mut text = String::new();
     for event in message["events"].as_array().into_iter().flatten() {
         let id = event["id"].as_str().unwrap_or_default();
@@ -128,23 +121,23 @@ fn feed_events(form: ResponseForm, message: &DynamicMessage, last_seen: Option<E
 }
 
 /// Writes a `WatchResponse` as an event.
-fn watch_event(form: ResponseForm, message: &DynamicMessage) -> String {
+fn watch_event(message: &DynamicMessage) -> String {
     let mut message = json::write(message, false);
     if let Some(next) = message["heartbeat"].get("next") {
         return format!("id: {}\n\n", parse_u64(next).saturating_sub(1));
     }
     add_reason_texts(&mut message);
     let entry = &mut message["entry"];
-    form.adapt("Entry", entry);
+    applications::explain(entry);
     format!("id: {}\ndata: {entry}\n\n", parse_u64(&entry["index"]))
 }
 
 /// Sends the rows of a long list as one message, while they are read. After an error, the response is aborted
 /// in the middle of its JSON, so that no client takes it for complete.
-pub(super) async fn rows(form: ResponseForm, mut messages: ResponseMessages) -> Result<Response, Status> {
+pub(super) async fn rows(mut messages: ResponseMessages) -> Result<Response, Status> {
     let to_json = move |message: DynamicMessage| {
         let mut json = json::write(&message, false);
-        form.adapt(message.descriptor().name(), &mut json);
+        applications::explain(&mut json);
         json
     };
     let first = messages.next(to_json).await?;
@@ -173,6 +166,6 @@ pub(super) async fn rows(form: ResponseForm, mut messages: ResponseMessages) -> 
         text += &format!("],{}", &message.to_string()[1..]);
         Some((Ok(text), None))
     });
-    let headers = [("content-type", form.media_type()), ("cache-control", "no-store")];
+    let headers = [("content-type", "application/json"), ("cache-control", "no-store")];
     Ok((headers, Body::from_stream(parts)).into_response())
 }

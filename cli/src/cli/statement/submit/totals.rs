@@ -96,7 +96,7 @@ pub fn json(marked: &MarkedLines, sums: &[Sums]) -> Vec<Value> {
     let total = |Total { mark, direction, other, sums }| {
         json!({
             "mark": mark.word(),
-            "direction": english_part(direction.word().as_bytes()),
+            "direction": english_part(direction.word()),
             "province": other.map(|other| other.to_string()),
             "lines": sums.lines,
             "amount": yuan::text(sums.amount),

@@ -95,16 +95,6 @@ impl Client {
         Pages { client: self.clone(), question, ended: false }
     }
 
-    /// The persons whose relations and payments of a month look like abuse, in no order. Only records that the caller may read count. Each page examines some payments, and may be empty.
-    pub fn risks(&self, month: impl Into<String>) -> Pages<pb::ListRisksRequest> {
-        let question = pb::ListRisksRequest {
-            month: month.into(),
-            consistency: self.consistency.into(),
-            ..Default::default()
-        };
-        Pages { client: self.clone(), question, ended: false }
-    }
-
     /// The aid that a month has paid for outpatients and at pharmacies, less refunds, in the order of the log. Only what the caller may read is listed. Each page examines some payments, and may be empty.
     pub fn aid(&self, month: impl Into<String>) -> Pages<pb::ListAidRequest> {
         let question = pb::ListAidRequest {
@@ -313,28 +303,6 @@ impl PagedQuestion for pb::ListDecisionsRequest {
     ) -> Result<Page<Self::Row>, tonic::Status> {
         let answer = querying(channel).list_decisions(client.request(self, limit)).await?.into_inner();
         Ok((answer.header, answer.decisions, answer.next_page_token))
-    }
-}
-
-impl PagedQuestion for pb::ListRisksRequest {
-    type Row = pb::Risk;
-
-    fn size(&mut self, rows: u32) {
-        self.page_size = rows;
-    }
-
-    fn turn(&mut self, token: String) {
-        self.page_token = token;
-    }
-
-    async fn ask(
-        self,
-        client: &Client,
-        channel: Channel,
-        limit: Duration,
-    ) -> Result<Page<Self::Row>, tonic::Status> {
-        let answer = querying(channel).list_risks(client.request(self, limit)).await?.into_inner();
-        Ok((answer.header, answer.risks, answer.next_page_token))
     }
 }
 

@@ -1,9 +1,8 @@
 //! The aid of one payment, as far as the reader may see it.
 
-use super::evidence::clerk_of;
 use crate::service::authorization::Viewer;
 use crate::service::redaction::{Bill, Disclosure};
-use ::ledger::state::{Payee, PaymentNo, State, Use};
+use ::ledger::state::{Payee, PaymentNo, RelationNo, State, Use};
 use proto::v1 as pb;
 
 /// Premiums and stays in hospital have no rows: they are large, and hard to turn into cash.
@@ -44,4 +43,17 @@ pub fn parts(state: &State, viewer: &Viewer, payment: PaymentNo) -> Vec<pb::AidP
         parts.push(part);
     }
     parts
+}
+
+/// The clerk who has bound a relation. Empty if there is none.
+fn clerk_of(state: &State, relation: RelationNo) -> String {
+    let sender =
+        state.find_submission(state.relations.key(relation).0).map(|submission| state.sender(submission));
+    let staff = sender.and_then(|sender| {
+        let name = sender.name.as_str();
+        let office = name.split('/').nth(1).unwrap_or(name);
+        let named = sender.staff.map(|login| format!("staff/{office}/{}", login.as_str()));
+        named.or_else(|| name.starts_with("staff/").then(|| name.to_owned()))
+    });
+    staff.unwrap_or_default()
 }

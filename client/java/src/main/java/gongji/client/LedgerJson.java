@@ -20,8 +20,8 @@ import java.util.HashSet;
 import java.util.Set;
 
 /**
- * Converts the messages of {@code gongji.v1} to and from the JSON of a node's HTTP port. It is the form of the paths below /v1 with
- * all fields, so an application for quota has the outcome OUTCOME_DONE, as in its message.
+ * Converts the messages of {@code gongji.v1} to and from the JSON of a node's HTTP port. Unlike there, an
+ * application for quota has the outcome OUTCOME_DONE, as in its message.
  */
 public final class LedgerJson {
     /** The texts that stand beside each reason. No message has such a field. */

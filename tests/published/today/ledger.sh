@@ -1,8 +1,8 @@
 #!/bin/sh
-# Starts a ledger in the current folder, as operators' scripts have done it with 0.1.0: a node, its settings file, two
-# areas and a hospital. Changed only by the steps of the changelog. Prints the settings for other programs. Ends the node when stdin ends.
+# Starts a ledger in the current folder: a node, its settings file, two areas and a hospital. Prints the settings for other
+# programs. Ends the node when stdin ends.
 set -eu
-files=$(dirname "$0")/files
+files=$(dirname "$0")
 gongji cert local certs 32000001 >/dev/null
 gongji config check "$files/node.toml" >/dev/null
 gongji start --config "$files/node.toml" --new >node.out 2>node.log </dev/null &
@@ -13,7 +13,8 @@ until grep -qs '^ready ' node.out; do
   sleep 0.1
 done
 place() { sed -n "s/^ready .*$1=\([^ ]*\).*/\1/p" node.out; }
-export GONGJI_CERTS="$PWD/certs" GONGJI_ADDR="$(place clients)"
+GONGJI_ADDR=$(place clients)
+export GONGJI_CERTS="$PWD/certs" GONGJI_ADDR
 gongji cluster init --voter "32000001=$(place peers),$GONGJI_ADDR" >formed.txt
 
 opening=$(($(date +%s) + 2))
@@ -24,7 +25,7 @@ cat > areas.jsonl <<END
 {"caller":{"national":{}},"set_area_open":{"area":"410100","from":"$(date -u -d @$opening +%FT%TZ)"}}
 {"caller":{"province":"41"},"register_institution":{"institution":"H41010000001","kind":"INSTITUTION_KIND_HOSPITAL","area":"410100","wallet_open":true}}
 END
-# The steps of 0.7.0: each province chooses who keeps its accounts, and these programs expect the policy of January 2026.
+# These programs expect accounts in the ledger, and the policy of January 2026.
 {
   for province in 32 41; do gongji scheme keeping ledger --province $province --from now; done
   gongji scheme policy 2026-01 --from now
