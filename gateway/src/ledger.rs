@@ -403,16 +403,12 @@ impl LedgerClient {
         if is_unsupported(&result) { Ok(None) } else { into_receipt(result).map(Some) }
     }
 
-    /// The transaction that says that a bill without a payment has no aid.
-    pub fn void_revision(bill: String) -> ReviseBill {
+    /// Records that a bill without a payment has no aid. Rules older than level 8 cannot.
+    pub async fn void_bill(&self, bill: String) -> Result<(), GatewayError> {
         // The ledger stores a bill's patient only with a payment.
         let beneficiary = "00000000-0000-4000-8000-000000000000".to_owned();
-        ReviseBill { bill, revision: 1, beneficiary, amount: "0.00".into(), ..Default::default() }
-    }
-
-    /// Records that. Rules older than level 8 cannot.
-    pub async fn void_bill(&self, bill: String) -> Result<(), GatewayError> {
-        let result = self.client.call(LedgerClient::void_revision(bill)).send().await;
+        let void = ReviseBill { bill, revision: 1, beneficiary, amount: "0.00".into(), ..Default::default() };
+        let result = self.client.call(void).send().await;
         if is_unsupported(&result) { Ok(()) } else { into_receipt(result).map(drop) }
     }
 

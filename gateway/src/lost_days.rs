@@ -17,7 +17,7 @@ const CATCH_UP_TIME: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 pub struct LostDays {
     lost_after: SystemTime,
     restored_at: SystemTime,
-    /// True until the institution's province has entered what was lost.
+    /// True until the institution's file is entered, and its province has entered all else that was lost.
     pub is_catching_up: bool,
 }
 
@@ -36,7 +36,7 @@ impl LostDays {
                 lost_after,
                 // The machine that has restored it may have had a wrong clock.
                 restored_at: restored_at.max(lost_after),
-                is_catching_up: restore
+                is_catching_up: restore.awaits_file || restore
                     .catching_up
                     .iter()
                     .any(|code| Some(&**code) == ids::province(institution)),

@@ -8,7 +8,7 @@ mod doubt;
 mod files;
 
 pub use doubt::Doubt;
-pub use files::{has_file, missing_files, note_file, omitted_bill};
+pub use files::omitted_bill;
 
 use crate::error::{GatewayError, is_unknown_query};
 use crate::ledger::{LedgerClient, Share};

@@ -215,9 +215,7 @@ fn a_cluster_is_formed_and_restored_from_the_chinese_pages() {
         for (machine, block) in [41, OFFICE, OFFICE].into_iter().zip(&starting[1..]) {
             site.follow(machine, block).await;
         }
-        // This province has no gateway.
-        let catching_up = blocks("catch-up", "补录步骤", "sh").concat();
-        site.sh(OFFICE, &catching_up.replace("report-caught-up", "report-caught-up --no-files"));
+        site.sh(OFFICE, &blocks("catch-up", "补录步骤", "sh").concat());
         let settle =
             paying[1].lines().find(|line| line.starts_with("gongji send settle")).expect("the payment");
         let father = &paid["beneficiary"];

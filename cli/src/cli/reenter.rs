@@ -7,11 +7,11 @@ use crate::cli_error::{CliError, Exit};
 use crate::person_key::read_key;
 use crate::remote::connect::{Nodes, connect};
 use crate::show::{self, Output};
-use checks::{check_age, check_flags, check_kept_bills, check_key, never_restored, reported_too_early};
+use checks::{FirstFile, check_age, check_flags, check_kept_bills, check_key, check_whole, never_restored, reported_too_early};
 use client::trust::Purpose;
-use client::{Caller, Client, Reason, Yuan};
+use client::{Caller, Client, NotDone, Reason, Yuan};
 use gateway::reentry::{
-    Difference, Doubt, Hold, Interruption, Report, TillRow, has_file, last_restore, note_file, omitted_bill,
+    Difference, Doubt, Hold, Interruption, Report, TillRow, last_restore,
     reenter,
 };
 use gateway::{IdentityDocument, KeyStatus, OddNumbers, PersonKey, check, ids};
@@ -19,7 +19,7 @@ use ledger::Stamp;
 use serde_json::json;
 use spreadsheet::text::{self, BEIJING, parse_day};
 use spreadsheet::{TableInput, TableReader, read_file, yuan};
-use std::collections::{BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::path::PathBuf;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -70,35 +70,34 @@ fn lost_after(text: &str) -> Result<SystemTime, String> {
 
 pub async fn run(args: ReenterArgs) -> Result<Exit, CliError> {
     let key = read_key(&args.person_key)?;
-    let TillFile { rows, institutions, exported_at } =
+    let TillFile { rows, institutions } =
         read_file(&args.file, |file| read_rows(file, &key, args.no_family_aid))?;
-    let province = institutions.first().and_then(|code| ids::province(code)).unwrap_or("NN").to_owned();
+    let province = institutions.keys().next().and_then(|code| ids::province(code)).unwrap_or("NN").to_owned();
     connect(&args.nodes, Purpose::Read).await?;
     let client = args.nodes.client()?;
     let key_status = check_key(&client, &key).await?;
     // Below rule level 9, no province can report.
     let can_report = key_status != KeyStatus::NotRequired;
     let restore = last_restore(&client).await.map_err(explain)?;
-    let is_catching_up = restore.as_ref().is_some_and(|restore| restore.catching_up.contains(&province));
-    let has_reported = can_report && restore.is_some() && !is_catching_up;
-    if let Some((institution, exported_at)) = institutions.first().zip(exported_at)
-        && restore.is_some()
-        && let Some(restore) = client.restore_for(institution).await?.value
-    {
-        check_age(&restore, exported_at)?;
+    let has_reported =
+        can_report && restore.as_ref().is_some_and(|restore| !restore.catching_up.contains(&province));
+    // A hospital's first file must be whole. Later files may have single rows.
+    let mut first_files = BTreeMap::new();
+    for (institution, exported_at) in institutions.iter().filter(|_| restore.is_some()) {
+        let Some(restore) = client.restore_for(institution).await?.value else { continue };
+        check_age(&restore, *exported_at)?;
+        if restore.awaits_file {
+            first_files.insert(institution.as_str(), FirstFile { restore, exported_at: *exported_at });
+        }
     }
     if !args.dry_run {
         if restore.is_none() {
             return Err(never_restored());
         }
-        if can_report && is_catching_up {
-            check_flags(&client, &rows).await?;
-        }
+        check_flags(&first_files, &rows)?;
         let comparison = reenter(&client, rows.clone(), args.lost_after, true).await.map_err(explain)?;
         check_kept_bills(&comparison, args.no_family_aid)?;
-        if can_report && is_catching_up {
-            check_whole(&client, &institutions, &rows).await?;
-        }
+        check_whole(&client, &first_files, &rows).await?;
         if has_reported && comparison.differences.iter().any(|bill| bill.is_unguarded && bill.doubt.is_none())
         {
             return Err(reported_too_early(&province));
@@ -106,14 +105,11 @@ pub async fn run(args: ReenterArgs) -> Result<Exit, CliError> {
     }
     let count = rows.len();
     let report = reenter(&client, rows, args.lost_after, args.dry_run).await.map_err(explain)?;
-    if can_report && is_catching_up && !args.dry_run {
-        // This lets the province report. The note of a hospital whose registration was lost is refused, and its bills are listed.
-        let is_in_doubt = |code: &&String| {
-            report.differences.iter().any(|bill| bill.institution == **code && bill.doubt.is_some())
-        };
-        for institution in institutions.iter().filter(|code| !is_in_doubt(code)) {
+    if !args.dry_run {
+        let in_doubt = report.differences.iter().filter(|bill| bill.doubt.is_some());
+        in_doubt.for_each(|bill| _ = first_files.remove(bill.institution.as_str()));
+        for institution in first_files.into_keys() {
             note_file(&client, institution).await?;
-            _ = client.acting_as(Caller::institution(institution)).report_caught_up(&province).send().await?;
         }
     }
     match args.output {
@@ -123,26 +119,17 @@ pub async fn run(args: ReenterArgs) -> Result<Exit, CliError> {
     Ok(if report.differences.is_empty() { Exit::Done } else { Exit::Differs })
 }
 
-/// Refuses a hospital's first file if it lacks a bill that it must have. Later files may have single rows.
-async fn check_whole(
-    client: &Client,
-    institutions: &BTreeSet<String>,
-    rows: &[TillRow],
-) -> Result<(), CliError> {
-    let mut by_institution: HashMap<&str, Vec<&TillRow>> = HashMap::new();
-    rows.iter().for_each(|row| by_institution.entry(&row.institution).or_default().push(row));
-    for institution in institutions {
-        let rows = by_institution.remove(institution.as_str()).unwrap_or_default();
-        if !has_file(client, institution).await?
-            && let Some(bill) = omitted_bill(client, institution, &rows).await?
-        {
-            let message = tr!("the file is not whole; nothing was entered");
-            return Err(CliError::new(Exit::Differs, message)
-                .because(tr!("it lacks the settlement {bill} of {institution}, from just before the loss", bill, institution))
-                .next(tr!("export all rows since ten minutes before the loss. If the till has no such settlement, let it reverse that message")));
+/// Tells the gateways that they need not wait for a hospital's file.
+async fn note_file(client: &Client, institution: &str) -> Result<(), CliError> {
+    let province = client.institution(institution).await?.value.area.chars().take(2).collect::<String>();
+    let outcome = client.acting_as(Caller::institution(institution)).report_caught_up(province).send().await?;
+    match outcome.done() {
+        Ok(_) => Ok(()),
+        Err(NotDone::Refused(refused)) if refused.reason == Reason::CallerNotYours => {
+            Err(check::not_served(institution))
         }
+        Err(_) => Err(explain(Interruption::NoAnswer)),
     }
-    Ok(())
 }
 
 fn explain(interruption: Interruption) -> CliError {
@@ -178,10 +165,8 @@ fn explain(interruption: Interruption) -> CliError {
 #[derive(Debug)]
 struct TillFile {
     rows: Vec<TillRow>,
-    /// The hospitals whose file it is. One without aid has a row of 0.
-    institutions: BTreeSet<String>,
-    /// The time at which the oldest of them was exported.
-    exported_at: Option<Stamp>,
+    /// The hospitals whose file it is, each with the oldest time of its export. One without aid has a row of 0.
+    institutions: BTreeMap<String, Stamp>,
 }
 
 fn read_rows(file: impl TableInput, key: &PersonKey, no_family_aid: bool) -> Result<TillFile, String> {
@@ -192,8 +177,11 @@ fn read_rows(file: impl TableInput, key: &PersonKey, no_family_aid: bool) -> Res
         ));
     }
     let mut rows = Vec::new();
-    let mut institutions = BTreeSet::new();
-    let mut export_times = Vec::new();
+    let mut institutions = BTreeMap::new();
+    let mut note_export = |(institution, exported_at): (String, Stamp)| {
+        let oldest = institutions.entry(institution).or_insert(exported_at);
+        *oldest = exported_at.min(*oldest);
+    };
     let mut cancelled_without_aid = HashSet::new();
     while reader.advance_past_totals("setl_id")? {
         if reader.cell("acct_mulaid_pay")?.trim().is_empty() {
@@ -203,17 +191,15 @@ fn read_rows(file: impl TableInput, key: &PersonKey, no_family_aid: bool) -> Res
         if family_aid::aid_of_ledger(&reader)? != 0 {
             let expected = tr!("time such as 2026-10-03 09:15:00");
             let (day, time) = reader.read("setl_time", &expected, parse_time)?;
-            export_times.push(reader.read("exported_at", &expected, backup::parse_time)?);
-            rows.push(read_row(&reader, key, day, time)?);
+            let exported_at = reader.read("exported_at", &expected, backup::parse_time)?;
+            let row = read_row(&reader, key, day, time)?;
+            note_export((row.institution.clone(), exported_at));
+            rows.push(row);
         } else {
             cancelled_without_aid.extend(cancelled_bill(&reader));
-            if let Some((institution, exported_at)) = sender(&reader) {
-                institutions.insert(institution);
-                export_times.push(exported_at);
-            }
+            sender(&reader).into_iter().for_each(&mut note_export);
         }
     }
-    institutions.extend(rows.iter().map(|row| row.institution.clone()));
     if institutions.is_empty() {
         return Err(tr!(
             "it names no hospital; one without aid sends a row with fixmedins_code, exported_at, and amounts of 0"
@@ -232,7 +218,7 @@ fn read_rows(file: impl TableInput, key: &PersonKey, no_family_aid: bool) -> Res
             rows.swap(earlier, index);
         }
     }
-    Ok(TillFile { rows, institutions, exported_at: export_times.into_iter().min() })
+    Ok(TillFile { rows, institutions })
 }
 
 /// The hospital that has exported a row without aid, and the time of that.

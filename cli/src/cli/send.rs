@@ -6,7 +6,6 @@
 
 mod answer;
 mod caller;
-mod caught_up;
 mod flags;
 mod kept;
 mod replacement;
@@ -84,7 +83,6 @@ pub async fn run(args: SendArgs) -> Result<Exit, CliError> {
     let client = args.nodes.client()?.within(args.deadline).acting_as(request.caller.clone());
     let whole = replacement::complete(&client, request.call).await.map_err(not_sent)?;
     let request = Request::new(whole, request_id, Some(request.caller), &roles)?;
-    caught_up::check_files(&client, &request.transaction).await.map_err(not_sent)?;
     let retry_line = request.retry_line(&args, keyring.as_ref());
     let prepared = Prepared::new(&request.transaction)?;
     let mut exit_if_unknown = Exit::Unknown;

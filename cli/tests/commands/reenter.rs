@@ -249,7 +249,7 @@ fn write_rows(file: &Path, number: usize, rows: &[&str], today: &str) {
 
 /// Lets the hospital's further files have single rows.
 async fn note_first_file(cluster: &SingleNode) {
-    reentry::note_file(&cluster.national(), HOSPITAL).await.expect("an answer");
+    cluster.done(cluster.acting_as(Caller::institution(HOSPITAL)).report_caught_up("41")).await;
 }
 
 async fn reenter(cluster: &SingleNode, file: &Path, flags: &[&str]) -> CommandOutput {
@@ -451,7 +451,6 @@ async fn a_file_from_before_the_restore_is_refused_and_an_early_report_is_withdr
     assert_eq!(new.national().relation(&relation).await.expect("the relation").value.used, "200.00");
 
     let report = ["send", "report-caught-up", "--province", "41", "--caller", "province:41"];
-    new.gongji([&report[..], &["--no-files"]].concat()).await.failed(8, HOSPITAL);
     write_rows(&file, 0, &["Z 0"], &today(&new));
     reenter(&new, &file, &[]).await.failed(8, "it lacks the settlement A0");
     write_rows(&file, 0, &["A 200"], &today(&new));
@@ -464,7 +463,6 @@ async fn a_file_from_before_the_restore_is_refused_and_an_early_report_is_withdr
         prost_types::Timestamp::from(SystemTime::now() + Duration::from_secs(8 * 3_600 + 1)).to_string();
     new.later(Duration::from_secs(60));
     new.gongji([&report[..], &["--withdrawn"]].concat()).await.done("done at");
-    new.gongji(report).await.failed(8, HOSPITAL);
     write_rows(&file, 0, &[&format!("B 50 exported={}", &in_beijing[..19])], &today(&new));
     reenter(&new, &file, &[]).await.failed(8, "or the withdrawn report");
     write_rows(&file, 0, &["A 200", "B 50", "C 301"], &today(&new));
@@ -479,31 +477,60 @@ async fn a_file_from_before_the_restore_is_refused_and_an_early_report_is_withdr
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_report_needs_the_file_of_each_hospital_since_the_last_restore() {
+async fn a_forgotten_file_is_awaited_after_the_report_and_again_after_the_next_restore() {
     const OTHER: &str = "H41010000002";
     let (dir, old) = start_single_node().await;
-    let (new, _, _) = restored(dir.path(), old).await;
+    let (new, _, relation) = restored(dir.path(), old).await;
     let henan = new.acting_as(Caller::province("41"));
     new.done(henan.register_institution(OTHER, InstitutionKind::Hospital, ZHENGZHOU, true)).await;
+    let awaited = async |cluster: &SingleNode| {
+        let mut awaited = Vec::new();
+        for code in [HOSPITAL, OTHER] {
+            let restore = cluster.national().restore_for(code).await.expect("an answer").value;
+            awaited.extend(restore.expect("a restore").awaits_file.then_some(code));
+        }
+        awaited
+    };
     let file = dir.path().join("tills.csv");
-    let report = ["send", "report-caught-up", "--province", "41", "--caller", "province:41"];
+    write_rows(&file, 0, &["A 200"], &today(&new));
+    reenter(&new, &file, &[]).await.done("rows with aid: 1");
+    new.done(henan.report_caught_up("41")).await;
+    assert_eq!(awaited(&new).await, [OTHER]);
     write_rows(&file, 0, &[&format!("B 50 at={OTHER}")], &today(&new));
     reenter(&new, &file, &[]).await.done("rows entered again: 1");
-    let refused = new.gongji(report).await;
-    assert!(
-        refused.code == 8 && refused.err.contains(HOSPITAL) && !refused.err.contains(OTHER),
-        "{refused:?}"
-    );
+    assert_eq!(awaited(&new).await, [""; 0]);
+    assert_eq!(new.national().relation(&relation).await.expect("the relation").value.used, "250.00");
 
     let folder = tempfile::tempdir().expect("a folder");
     let backup = save(&new, folder.path()).await;
     new.node.shutdown().await;
     let newer = start(folder.path(), NODE + 2, &["restore", "--from", text(&backup)]).await;
-    newer.gongji(report).await.failed(8, &format!("{HOSPITAL} {OTHER}"));
-    write_rows(&file, 0, &["A 200", &format!("B 50 at={OTHER}")], &today(&newer));
-    reenter(&newer, &file, &[]).await.done("rows with aid: 2");
-    newer.gongji(report).await.done("done at");
+    assert_eq!(awaited(&newer).await, [HOSPITAL, OTHER]);
     newer.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_first_file_that_ends_before_a_later_bill_is_refused() {
+    let dir = tempfile::tempdir().expect("a folder");
+    let first = settings(NODE, &dir.path().join("node"));
+    let half_an_hour_ago = first.clock.now().0 - 1_800_000;
+    set(&first.clock, half_an_hour_ago - 60_000);
+    let old = SingleNode::with(first).await;
+    populate(&old, yuan("900.00")).await;
+    prepare(&old, 0, Kept::Paid).await;
+    let backup = save(&old, dir.path()).await;
+    old.node.shutdown().await;
+    let second = with_addresses(NODE + 1, &dir.path().join("new"));
+    create(&second, &["restore", "--from", text(&backup)]).await.done("new cluster ");
+    set(&second.clock, half_an_hour_ago);
+    let new = SingleNode::restart(second).await;
+    prepare(&new, 1, Kept::Paid).await;
+    new.clock.set_offset_ms(0);
+
+    let file = dir.path().join("tills.csv");
+    write_rows(&file, 0, &["A 200"], &today(&new));
+    reenter(&new, &file, &[]).await.failed(8, "it lacks the settlement A1");
+    new.node.shutdown().await;
 }
 
 /// Each lost bill would be claimed from its patient.

@@ -89,7 +89,7 @@ pub(super) fn ledger_unreachable() -> GatewayError {
 
 /// The refusal of a cancellation whose payment a restored ledger may have lost.
 pub(super) fn payment_lost() -> GatewayError {
-    GatewayError::refused("共济账本恢复后尚未补记该结算，不能确定其共济支付，本次未办理，请联系经办机构")
+    GatewayError::refused("共济账本恢复后尚未补记该结算，不能确定其共济支付，本次未办理。请联系经办机构，并提交本机构的收费记录")
 }
 
 impl Front {

@@ -24,17 +24,49 @@ fn is_jiangsu_catching_up(stage: &Stage, restore: LastRestore) -> bool {
 #[test]
 fn a_province_catches_up_with_each_restore_until_it_reports() {
     let mut stage = Stage::new();
-    run(&mut stage, &["world", "activate-rules level=9", "report-caught-up province=32 no-files=yes"]);
+    run(&mut stage, &["world", "activate-rules level=9", "report-caught-up province=32"]);
     for _ in 0..2 {
         let restore = restore(&mut stage);
-        run(&mut stage, &["wait 90d", "report-caught-up province=41 no-files=yes"]);
+        run(&mut stage, &["wait 90d", "report-caught-up province=41"]);
         assert!(is_jiangsu_catching_up(&stage, restore));
-        run(&mut stage, &["report-caught-up province=32 no-files=yes"]);
+        run(&mut stage, &["report-caught-up province=32"]);
         assert!(!is_jiangsu_catching_up(&stage, restore));
         run(&mut stage, &["report-caught-up province=32 withdrawn=yes"]);
         assert!(is_jiangsu_catching_up(&stage, restore));
-        run(&mut stage, &["report-caught-up province=32 no-files=yes"]);
+        run(&mut stage, &["report-caught-up province=32"]);
     }
+}
+
+#[test]
+fn an_institution_catches_up_until_its_own_file_is_entered() {
+    let mut stage = Stage::new();
+    run(&mut stage, &["world", "activate-rules level=9"]);
+    let file = "report-caught-up province=41 by=hospital";
+    let report = "report-caught-up province=41";
+    let is_held = |stage: &Stage, restore, name| {
+        let bill = Reference::new("S-1").expect("a number");
+        may_be_lost(&stage.state, Some(restore), institution(name).expect("a code"), bill)
+    };
+    for _ in 0..2 {
+        let restore = restore(&mut stage);
+        for (command, holds) in [
+            (report, true),
+            ("wait 400d", true),
+            (file, false),
+            ("report-caught-up province=41 withdrawn=yes", true),
+            (report, true),
+            (file, false),
+        ] {
+            run(&mut stage, &[command, "tick"]);
+            assert_eq!(is_held(&stage, restore, "hospital"), holds, "after {command}");
+        }
+    }
+
+    // The restore may have lost the registration of one that comes while its province is catching up.
+    let restore = restore(&mut stage);
+    let register = |code| format!("register-institution institution={code} kind=hospital area=zhengzhou wallet-open=yes");
+    run(&mut stage, &[&register("H41010000008"), report, &register("H41010000009")]);
+    assert_eq!(["H41010000008", "H41010000009"].map(|code| is_held(&stage, restore, code)), [true, false]);
 }
 
 /// Rule `earlier-catch-up`.
@@ -75,7 +107,8 @@ fn a_reported_bill_stays_lost_until_the_ledger_has_a_record_of_it() {
         &[
             "report-lost-bill bill=paid",
             "report-lost-bill bill=void",
-            "report-caught-up province=41 no-files=yes",
+            "report-caught-up province=41 by=hospital",
+            "report-caught-up province=41",
         ],
     );
     assert_eq!(lost(&stage), [true, true, false]);
@@ -108,14 +141,14 @@ fn a_second_restore_does_not_hide_a_loss_that_a_province_has_not_entered() {
         let restore = LastRestore::new(&stage.state, stage.now, kept, stage.index);
         let losses = restore.provinces_catching_up(&stage.state).into_iter();
         let losses =
-            losses.map(|province| (province.code(), restore.unfinished_loss(&stage.state, &[province])));
+            losses.map(|province| (province.code(), restore.unfinished_loss(&stage.state, &[province], None)));
         (restore.lost_after, losses.collect::<std::collections::BTreeMap<_, _>>())
     };
     let (first, losses) = pay_and_restore(&["tick"]);
     assert_eq!([losses[&32], losses[&41]], [first, first]);
-    let (second, losses) = pay_and_restore(&["wait 1h", "report-caught-up province=32 no-files=yes"]);
+    let (second, losses) = pay_and_restore(&["wait 1h", "report-caught-up province=32"]);
     assert!(second > first);
     assert_eq!([losses[&32], losses[&41]], [second, first]);
-    let (third, losses) = pay_and_restore(&["wait 1h", "report-caught-up province=41 no-files=yes"]);
+    let (third, losses) = pay_and_restore(&["wait 1h", "report-caught-up province=41"]);
     assert_eq!([losses[&32], losses[&41]], [second, third]);
 }

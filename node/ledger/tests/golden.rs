@@ -185,8 +185,10 @@ fn book_fields(state: &State) -> Vec<(String, Vec<u8>)> {
         }],
     };
     let holders = Some(vec![(RELATION.0, Some(number)), (names::CASE.0, None)]);
-    let catch_up =
-        Some(ledger::state::CatchUp { reported: Some(RELATION.0), has_files: true, changed_at: Some(AT) });
+    let moment = Some(ledger::state::Moment { position: RELATION.0, at: AT });
+    let catch_up = Some(ledger::state::CatchUp { reported: moment, withdrawn: moment });
+    let mut institution = state.institutions.iter().map(|(_, record)| record.clone()).next().expect("a code");
+    institution.caught_up = moment;
     let account_stop = state.persons.iter().find_map(|(_, person)| person.suspended.clone());
     let (_, relation) = state.relations.iter().next().expect("a relation");
     let reclaimable = Some(Box::new(fen(3).into()));
@@ -213,6 +215,7 @@ fn book_fields(state: &State) -> Vec<(String, Vec<u8>)> {
             "revision.replaced".into(),
             encode(&ledger::state::RevisionRecord { replaced, ..Default::default() }),
         ),
+        ("institution.caught_up".into(), encode(&institution)),
     ]
 }
 

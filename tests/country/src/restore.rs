@@ -59,7 +59,7 @@ pub async fn lose_and_restore(country: &mut Country, processes: &mut Processes) 
     // The third province keeps no book, and its hospital has lost nothing.
     for province in catching_up(country).await {
         country
-            .demand(&Role::Nation, "report_caught_up", json!({"province": province, "no_files": true}))
+            .demand(&Role::Nation, "report_caught_up", json!({"province": province}))
             .await;
     }
     judge::compare_books(country).await;
@@ -201,6 +201,7 @@ async fn reenter(country: &mut Country, province: &str, before: &[Row]) {
     let mut exported = only_in(before, &void);
     exported.retain(|row| row.setl_time.starts_with(last_day));
     exported.extend(new.iter().cloned());
+    exported.extend(only_in(&aided_rows(country), &after));
     let command = command(country, province, &exported, &void);
     let (entered, listed) = run(country, &command).await;
     country.story.subject = Subject::default();
@@ -300,6 +301,10 @@ fn command(country: &Country, province: &str, new: &[Row], void: &[Row]) -> Invo
         );
         table += &format!("{insutype},{clr_type},{},{setl_time},{}", &code[1..7], yuan(row.family_aid));
         table += &format!(",{}\n", country.clock.date_time());
+    }
+    // Each hospital has a row, also one without aid.
+    for hospital in country.hospitals.iter().filter(|hospital| hospital.area.starts_with(province)) {
+        table += &format!("{},,,,,,,,0,,,,,0,{}\n", hospital.code(), country.clock.date_time());
     }
     let folder = country.folder.join(format!("province-{province}"));
     let file = folder.join("tills.csv");

@@ -43,9 +43,14 @@ impl Hospital {
         self.gateway = gateway_for(&self.client, &self.platform.serve().await);
     }
 
-    async fn catch_up(&self) {
-        let report = self.client.acting_as(Caller::province("41")).report_caught_up("41").no_files();
+    async fn report(&self, sender: Caller) {
+        let report = self.client.acting_as(sender).report_caught_up("41");
         report.send().await.expect("an answer").done().expect("it is recorded");
+    }
+
+    async fn catch_up(&self) {
+        self.report(Caller::institution(HOSPITAL)).await;
+        self.report(Caller::province("41")).await;
     }
 
     /// Sends a message that the gateway must refuse because of the restore.
@@ -163,6 +168,23 @@ fn no_till_pays_lost_aid_out_in_cash() {
         reenter(&hospital.client, vec![in_cash], None, false).await.expect("an answer");
         assert_eq!(hospital.cancel(&unpaid).await.aid(), 0);
         hospital.compare("3203", &claim).await;
+    });
+}
+
+#[test]
+fn a_hospital_whose_file_was_forgotten_waits_although_its_province_has_reported() {
+    run(async |seed| {
+        let mut hospital = Hospital::open(seed).await;
+        let backup = hospital.save_backup();
+        let lost = hospital.settle(PATIENT, "390", "11").await;
+        hospital.restore(&backup).await;
+        hospital.report(Caller::province("41")).await;
+
+        hospital.assert_waits("2208", &lost.cancellation_data()).await;
+        let period = json!({"begndate": lost.day(), "enddate": lost.day()});
+        hospital.assert_waits("3203", &Row::sums(std::slice::from_ref(&lost), period)).await;
+        hospital.cancel(&hospital.settle("TEST-NOBODY", "390", "11").await).await;
+        assert_eq!(hospital.settle(PATIENT, "390", "11").await.aid(), 900);
     });
 }
 

@@ -5,7 +5,7 @@
 use crate::id::{Institution, PaymentId, Position, Province, Reference};
 use crate::level;
 use crate::stamp::{DAY_MS, Stamp};
-use crate::state::{Issuer, State};
+use crate::state::{CatchUp, Issuer, Moment, State};
 use alloc::vec::Vec;
 use core::ops::Bound::Included;
 
@@ -37,21 +37,46 @@ impl LastRestore {
 
     /// True until the province has entered again what was lost.
     pub fn is_catching_up(&self, state: &State, province: Province) -> bool {
-        // The machine that has restored the ledger may have had a wrong clock.
-        let is_recent = |now: Stamp| now <= self.at.max(self.lost_after).plus_ms(UNREPORTED_MS);
-        let Some(activation) = state.activation_of(level::CATCH_UP) else { return is_recent(state.time()) };
-        let reported = state.provinces.get(province).and_then(|record| record.catch_up?.reported);
-        reported.is_none_or(|reported| reported.index < self.begins)
-            && (activation.index < self.begins || is_recent(activation.at))
+        match state.activation_of(level::CATCH_UP) {
+            Some(_) => self.needs_reports(state) && !self.is_before(reports_of(state, province).reported),
+            None => self.is_recent(state.time()),
+        }
     }
 
-    /// [`LastRestore::lost_after`], or that of an earlier restore with which one of these provinces has not caught up.
-    pub fn unfinished_loss(&self, state: &State, provinces: &[Province]) -> Stamp {
+    /// True until the file of an institution's till is entered, whatever its province has reported. Nobody else knows what
+    /// the till has recorded, and a forgotten file would let it pay lost aid out in cash.
+    pub fn awaits_file(&self, state: &State, institution: Institution) -> bool {
+        let Some(record) = state.institutions.get(institution) else { return false };
+        let withdrawn = reports_of(state, record.area.province()).withdrawn;
+        let file = last_file(state, institution)
+            .filter(|file| withdrawn.is_none_or(|withdrawn| withdrawn.position < file.position));
+        self.needs_reports(state) && !self.is_before(file)
+    }
+
+    /// False while the rules take no reports, and for a restore that was old when they began to.
+    fn needs_reports(&self, state: &State) -> bool {
+        state
+            .activation_of(level::CATCH_UP)
+            .is_some_and(|activation| activation.index < self.begins || self.is_recent(activation.at))
+    }
+
+    fn is_recent(&self, now: Stamp) -> bool {
+        // The machine that has restored the ledger may have had a wrong clock.
+        now <= self.at.max(self.lost_after).plus_ms(UNREPORTED_MS)
+    }
+
+    fn is_before(&self, report: Option<Moment>) -> bool {
+        report.is_some_and(|report| report.position.index >= self.begins)
+    }
+
+    /// [`LastRestore::lost_after`], or that of an earlier restore with which one of these provinces or the institution has not
+    /// caught up.
+    pub fn unfinished_loss(&self, state: &State, provinces: &[Province], institution: Option<Institution>) -> Stamp {
         let Some(activation) = state.activation_of(level::CATCH_UP) else { return self.lost_after };
-        let last_report =
-            |province| state.provinces.get(province).and_then(|record| record.catch_up?.changed_at);
-        let reports = provinces.iter().copied().map(last_report);
-        let Some(mut time) = reports.map(|at| at.unwrap_or(activation.at)).min() else {
+        let reports = provinces.iter().map(|province| reports_of(state, *province));
+        let file = institution.filter(|code| self.awaits_file(state, *code)).map(|code| last_file(state, code));
+        let reports = reports.map(|reports| reports.reported.or(reports.withdrawn)).chain(file);
+        let Some(mut time) = reports.map(|report| report.map_or(activation.at, |report| report.at)).min() else {
             return self.lost_after;
         };
         // A cluster that was running at a time has no index beyond the limit of that time. Its payments lead on to later times.
@@ -81,9 +106,9 @@ pub fn may_be_lost(
     bill: Reference,
 ) -> bool {
     let codes = || state.codes_sharing_bills(institution);
-    let is_catching_up = restore
-        .zip(state.institutions.get(institution))
-        .is_some_and(|(restore, record)| restore.is_catching_up(state, record.area.province()));
+    let is_catching_up = restore.zip(state.institutions.get(institution)).is_some_and(|(restore, record)| {
+        restore.is_catching_up(state, record.area.province()) || restore.awaits_file(state, institution)
+    });
     let is_marked = |code| state.lost_bills.get((code, bill)).is_some();
     // Lost bills come back in files, in which a spreadsheet may have dropped the leading zeros.
     let short = Reference::new(bill.as_str().trim_start_matches('0')).filter(|_| restore.is_some());
@@ -102,11 +127,21 @@ pub fn lost_bills(state: &State, institution: Institution) -> impl Iterator<Item
     reported.filter(move |bill| !is_known(state, institution, *bill))
 }
 
-/// The time at which an institution's province has withdrawn its report, if it has made none since. Older files may
-/// lack the cancellations that the report has let pass.
+/// The time at which an institution's province has last withdrawn its report. Older files may lack the cancellations that
+/// the report has let pass.
 pub fn withdrawn_at(state: &State, institution: Institution) -> Option<Stamp> {
     let province = state.institutions.get(institution)?.area.province();
-    state.provinces.get(province)?.catch_up.filter(|progress| progress.reported.is_none())?.changed_at
+    Some(reports_of(state, province).withdrawn?.at)
+}
+
+fn reports_of(state: &State, province: Province) -> CatchUp {
+    state.provinces.get(province).and_then(|record| record.catch_up).unwrap_or_default()
+}
+
+/// The last entry of an institution's file, under any of its codes.
+fn last_file(state: &State, institution: Institution) -> Option<Moment> {
+    let files = state.codes_sharing_bills(institution).filter_map(|code| state.institutions.get(code)?.caught_up);
+    files.max_by_key(|file| file.position)
 }
 
 /// True if the ledger has a payment or a revision of a bill.

@@ -57,7 +57,8 @@ impl Verb for RegisterInstitution {
                 }
             }
             None => {
-                let record = InstitutionRecord { kind, area, wallet_open, suspended: None, lineage: None };
+                let caught_up = state.provinces.get(area.province()).and_then(|record| record.catch_up?.reported);
+                let record = InstitutionRecord { kind, area, wallet_open, suspended: None, lineage: None, caught_up };
                 state.institutions.add(institution, record);
             }
         }

@@ -158,15 +158,22 @@ pub struct ProvinceRecord {
     pub catch_up: Option<CatchUp>,
 }
 
-/// What a province has done since it last reported that it had caught up.
+/// A province's reports that it has caught up.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CatchUp {
-    /// That report, unless it was withdrawn.
-    pub reported: Option<Position>,
-    /// True if a file of a till was entered since the report or its withdrawal.
-    pub has_files: bool,
-    /// The time of that report, or of its withdrawal.
-    pub changed_at: Option<Stamp>,
+    /// The last report, unless it was withdrawn.
+    pub reported: Option<Moment>,
+    /// The last withdrawal.
+    pub withdrawn: Option<Moment>,
+}
+
+/// The place of a report in the log, and its time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Moment {
+    /// Its place.
+    pub position: Position,
+    /// Its time.
+    pub at: Stamp,
 }
 
 /// The progress of the search for a province's direct aid (rule `outside-direct-aid`).
@@ -238,6 +245,9 @@ pub struct InstitutionRecord {
     /// Set once it has moved, or has a code before or after its own.
     #[serde(with = "codec::later")]
     pub lineage: Option<Box<Lineage>>,
+    /// The last entry of a file of its till. A new institution begins with its province's last report.
+    #[serde(with = "codec::later")]
+    pub caught_up: Option<Moment>,
 }
 
 /// The changes of an institution.

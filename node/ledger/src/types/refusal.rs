@@ -329,6 +329,4 @@ refusals! {
     ReversalImpossible = 626,
     /// The correction is larger than what is left of the entries that it takes back.
     CorrectionTooLarge = 638,
-    /// The province reports that it has caught up, and no file of a till was entered.
-    TillsNotEntered = 644,
 }

@@ -203,7 +203,8 @@ impl Model {
             Refusal::InstitutionDiffers,
         );
         reasons.check()?;
-        let new = InstitutionRecord { kind, area, wallet_open, suspended: None, lineage: None };
+        let caught_up = self.catch_up.get(&area.province()).and_then(|reports| reports.reported);
+        let new = InstitutionRecord { kind, area, wallet_open, suspended: None, lineage: None, caught_up };
         let record = self.institutions.entry(institution).or_insert(new);
         record.wallet_open = wallet_open;
         let before = std::mem::replace(&mut record.kind, kind);

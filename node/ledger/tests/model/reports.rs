@@ -2,7 +2,7 @@
 
 use super::{Model, RuleResult};
 use ledger::rules::{ReportCaughtUp, ReportExport, ReportLostBill, SetPersonKeys};
-use ledger::state::CatchUp;
+use ledger::state::{CatchUp, Moment};
 use ledger::{Caller, Position, Refusal, Stamp};
 
 impl Model {
@@ -50,16 +50,14 @@ impl Model {
         if !self.provinces.contains_key(&params.province) {
             return Err(Refusal::ProvinceUnknown);
         }
-        let before = self.catch_up.get(&params.province).copied().unwrap_or_default();
-        let after = match caller {
-            Caller::Institution(_) => CatchUp { has_files: true, ..before },
-            _ if params.withdrawn => CatchUp { changed_at: Some(self.now), ..CatchUp::default() },
-            _ if before.has_files || params.no_files => {
-                CatchUp { reported: Some(at), has_files: false, changed_at: Some(self.now) }
-            }
-            _ => return Err(Refusal::TillsNotEntered),
-        };
-        self.catch_up.insert(params.province, after);
+        let now = Some(Moment { position: at, at: self.now });
+        if let Caller::Institution(code) = caller {
+            self.institutions.get_mut(code).expect("it belongs to the province").caught_up = now;
+        } else if params.withdrawn {
+            self.catch_up.insert(params.province, CatchUp { reported: None, withdrawn: now });
+        } else {
+            self.catch_up.entry(params.province).or_default().reported = now;
+        }
         Ok(Vec::new())
     }
 

@@ -15,7 +15,7 @@ impl Sender {
         let others = [Verb::SetPersonKeys, Verb::ReportCaughtUp, Verb::ReportLostBill, Verb::ReportExport];
         if verb_pick % 16 == 15 {
             let province = super::world::province(0);
-            let report = ReportCaughtUp { province, withdrawn: false, no_files: false };
+            let report = ReportCaughtUp { province, withdrawn: false };
             return (Caller::Province(province), report.into());
         }
         if let Some(&verb) = others.get(usize::from(verb_pick) % 8) {

@@ -42,10 +42,12 @@ impl QueryCall<'_> {
         }
         let mut lost_bills = Vec::new();
         let mut withdrawn_at = None;
+        let mut own_institution = None;
         let mut own_provinces: Vec<u8> = self.viewer.identity().gateway_provinces().collect();
         if !request.institution.is_empty() {
             let institution =
                 wire::institution_from_proto("institution", &request.institution).map_err(invalid_field)?;
+            own_institution = Some(institution);
             if let Some(record) = reader.institutions.get(institution) {
                 own_provinces = vec![record.area.province().code()];
             }
@@ -64,7 +66,8 @@ impl QueryCall<'_> {
                 lost_bills,
                 withdrawn_at,
                 restored_at: Some(wire::stamp_to_proto(restore.at)),
-                lost_after: Some(wire::stamp_to_proto(restore.unfinished_loss(&reader, &provinces))),
+                lost_after: Some(wire::stamp_to_proto(restore.unfinished_loss(&reader, &provinces, own_institution))),
+                awaits_file: own_institution.is_some_and(|code| restore.awaits_file(&reader, code)),
                 catching_up,
             }
         });
