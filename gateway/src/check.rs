@@ -5,6 +5,7 @@ use crate::error::GatewayError;
 use crate::front::is_kept_by_ledger;
 use crate::handler::{Credentials, Gateway};
 use crate::ids;
+use crate::front::rule_check::{MIN_RULE_LEVEL, has_old_rules};
 use crate::key_status::KeyStatus;
 use crate::ledger::LedgerClient;
 use crate::monitor::Monitor;
@@ -75,6 +76,11 @@ impl Gateway {
                 Err(GatewayError::Refused { text, .. }) => return Err(not_served(institution).because(text)),
                 result => result.map_err(|_| unanswered())?,
             }
+        }
+
+        if has_old_rules(&client).await.map_err(|_| unanswered())? {
+            let what = tr!("a gateway needs rule level {level} or later", MIN_RULE_LEVEL);
+            return Err(CliError::new(Exit::Differs, what).next(tr!("the national operator runs: gongji upgrade finalize")));
         }
 
         let mut warnings = Vec::new();

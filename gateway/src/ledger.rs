@@ -219,11 +219,7 @@ impl LedgerClient {
             settle.booked_as.clone_from(&share.booked_as);
             settle.booked_on.clone_from(&share.booked_on);
         });
-        let mut result = booked.send().await;
-        if is_unsupported(&result) {
-            result = self.call(request, share).send().await;
-        }
-        let receipt = into_receipt(result)?;
+        let receipt = into_receipt(booked.send().await)?;
         let settled = receipt.settled().ok_or(GatewayError::Unknown)?;
         Ok(Paid { payment: settled.payment.clone(), parts: settled.into() })
     }
@@ -392,15 +388,10 @@ impl LedgerClient {
         }
     }
 
-    /// Records a step of a cancellation. Returns none if the rules in force are older than level 5.
-    pub async fn track(
-        &self,
-        request: RequestId,
-        step: TrackCancellation,
-    ) -> Result<Option<Receipt>, GatewayError> {
+    /// Records a step of a cancellation.
+    pub async fn track(&self, request: RequestId, step: TrackCancellation) -> Result<(), GatewayError> {
         trace::note(|trace| _ = trace.request_id.get_or_insert(request));
-        let result = self.client.call(step).with_request_id(request).send().await;
-        if is_unsupported(&result) { Ok(None) } else { into_receipt(result).map(Some) }
+        into_receipt(self.client.call(step).with_request_id(request).send().await).map(drop)
     }
 
     /// Records that a bill without a payment has no aid. Rules older than level 8 cannot.
@@ -454,25 +445,6 @@ impl LedgerClient {
         Ok(self.find(&reference).await?.into_iter().filter(is_ours).collect())
     }
 
-    /// Makes the refund of a payment final, below rule level 5. Otherwise, a reversal of the message that has refunded it would
-    /// take the money again. This request cannot be reversed. If `request` has refunded the payment itself, nothing changes,
-    /// because that id has been used.
-    pub async fn make_refund_final(&self, request: RequestId, payment: &Payment) -> Result<(), GatewayError> {
-        let result = match payment.request_id.parse() {
-            Ok(paid) if !self.has_unique_reference(payment).await? => {
-                into_receipt(self.client.reverse(paid).with_request_id(request).send().await)
-            }
-            _ => into_receipt(
-                self.client.reverse_payment(&payment.reference).with_request_id(request).send().await,
-            ),
-        };
-        match result {
-            // The platform has cancelled the settlement, so a refusal changes nothing.
-            Err(GatewayError::Refused { .. }) => Ok(()),
-            result => result.map(drop),
-        }
-    }
-
     /// True if no other payment has the reference.
     async fn has_unique_reference(&self, payment: &Payment) -> Result<bool, GatewayError> {
         Ok(self.find(&payment.reference).await?.iter().all(|other| other.payment == payment.payment))
@@ -495,7 +467,7 @@ impl LedgerClient {
                 }
                 Ok(_) => {}
                 Err(error) if error.is(Reason::OriginalOutOfWindow) => too_old = Some(error),
-                // See `make_refund_final`.
+                // A gateway has made this refund final, below rule level 5.
                 Err(error) if error.is(Reason::NotReversible) => {
                     let text = "该结算已撤销，共济支付已退回，不能恢复。如仍需收费，请重新结算".to_owned();
                     return Err(GatewayError::Refused { reason: Reason::NotReversible, text });

@@ -197,7 +197,7 @@ impl TillRow {
             number,
             booked_on: Some(self.day.clone()),
         };
-        Ok(ledger.track(RequestId::fresh(), step).await?.is_some())
+        ledger.track(RequestId::fresh(), step).await.map(|()| true)
     }
 }
 

@@ -14,7 +14,7 @@ const KEY_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// The same below rule level 9. A node of 0.6.0 logs each check as a forbidden call.
 const RARE_CHECK_INTERVAL: Duration = Duration::from_secs(60);
 /// The timeout of a check. Hospitals wait for the first one.
-const KEY_CHECK_TIMEOUT: Duration = Duration::from_secs(2);
+pub const KEY_CHECK_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The ledger's last answer about the key. None before the first one.
 #[derive(Debug, Default)]
@@ -36,7 +36,7 @@ impl KeyCheck {
 
     /// Asks the ledger, and logs a change. Without an answer, the last one holds.
     pub async fn refresh(&self, client: &Client, key: &PersonKey) {
-        let Ok(status) = KeyStatus::ask(&client.within(KEY_CHECK_TIMEOUT), key).await else { return };
+        let Ok(status) = KeyStatus::ask(client, key).await else { return };
         if self.0.lock().replace(status) == Some(status) {
             return;
         }

@@ -18,6 +18,7 @@ mod pay;
 mod read_timeout;
 mod reconciliation;
 mod rows;
+pub(crate) mod rule_check;
 mod sums;
 mod tracked;
 mod unaided;
@@ -46,7 +47,8 @@ use bytes::Bytes;
 use client::Client;
 use donors::DonorChecks;
 use double_spending::DoubleSpendingCheck;
-use key_check::KeyCheck;
+use key_check::{KEY_CHECK_TIMEOUT, KeyCheck};
+use rule_check::RuleCheck;
 use parking_lot::RwLock;
 use read_timeout::{LEDGER_TIMEOUT, ReadTimeout};
 use std::time::{Duration, Instant};
@@ -84,6 +86,7 @@ pub struct Front {
     read_timeout: ReadTimeout,
     double_spending: DoubleSpendingCheck,
     key_check: KeyCheck,
+    rule_check: RuleCheck,
     unlisted_claims: Semaphore,
 }
 
@@ -164,6 +167,7 @@ impl Front {
             read_timeout: ReadTimeout::default(),
             double_spending: DoubleSpendingCheck::default(),
             key_check: KeyCheck::default(),
+            rule_check: RuleCheck::default(),
             unlisted_claims: Semaphore::new(claims::MAX_UNLISTED_CLAIMS),
         })
     }
@@ -183,9 +187,10 @@ impl Front {
         self.key_check.status()
     }
 
-    /// Asks the ledger about that key.
+    /// Asks the ledger about that key, and about its rules.
     pub async fn check_key(&self) {
-        self.key_check.refresh(&self.client, &self.persons.key).await;
+        let client = self.client.within(KEY_CHECK_TIMEOUT);
+        tokio::join!(self.key_check.refresh(&client, &self.persons.key), self.rule_check.refresh(&client));
     }
 
     /// True while the ledger keeps the accounts of an institution's province, because the platform can spend the same money.

@@ -2,6 +2,7 @@
 
 use super::donors::DonorCheck;
 use super::key_check::aid_needs_key;
+use super::rule_check::needs_newer_rules;
 use super::read_timeout::LEDGER_TIMEOUT;
 use super::unaided::AidStatus;
 use super::{Exchange, Front, retry_in_background, sums};
@@ -94,6 +95,7 @@ impl Front {
         cache_keys.iter().for_each(|key| self.unaided.record(*key, AidStatus::PossiblyAided));
         let id = ledger.request(&request.infno, &request.msgid);
         let paid = match &patient {
+            Some(_) if self.rule_check.is_too_old() => aid_paid_before(ledger, &share, needs_newer_rules()).await,
             Some(patient) => aid_of_patient(ledger, request, id, patient, &mut share).await,
             None if has_foreign_key => aid_paid_before(ledger, &share, aid_needs_key()).await,
             None => aid_paid_before(ledger, &share, unknown_patient(&info)).await,
@@ -173,7 +175,7 @@ pub(super) fn settlement_key(ledger: &LedgerClient, bill: &str) -> MessageHash {
     ledger.clone().for_patient(None).hash("setl_id", bill)
 }
 
-/// The kind of treatment. Below rule level 5, the ledger has no other field for the platform's class (`clr_type`).
+/// The kind of treatment, from which statements derive the platform's class (`clr_type`).
 fn med_type(info: &Fields, data: &Fields) -> Option<String> {
     let kind = info.text("med_type").or_else(|| data.text("med_type"));
     match info.text("clr_type") {

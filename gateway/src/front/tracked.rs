@@ -67,13 +67,13 @@ impl TrackedCancellation {
         self
     }
 
-    /// Records a step with a request id. Returns false if the rules in force are older than level 5.
-    async fn record_as(&self, request: RequestId, step: Step) -> Result<bool, GatewayError> {
+    /// Records a step with a request id.
+    async fn record_as(&self, request: RequestId, step: Step) -> Result<(), GatewayError> {
         let step = TrackCancellation { step: step.into(), ..self.step.clone() };
-        Ok(self.ledger.track(request, step).await?.is_some())
+        self.ledger.track(request, step).await
     }
 
-    pub async fn record(&self, step: Step) -> Result<bool, GatewayError> {
+    pub async fn record(&self, step: Step) -> Result<(), GatewayError> {
         match (self.record_as(RequestId::fresh(), step).await, self.sent_at) {
             // The gateway's clock is ahead. The first step had the message's time, and must not stay the only one.
             (Err(error), Some(at)) if error.is(Reason::RequestTooEarly) => {
@@ -84,7 +84,7 @@ impl TrackedCancellation {
     }
 
     /// Records that a copy is sent. The first one has the message's own request id, so that a reversal that overtakes it blocks it.
-    pub async fn send(&self, id: RequestId, payment: &Payment) -> Result<bool, GatewayError> {
+    pub async fn send(&self, id: RequestId, payment: &Payment) -> Result<(), GatewayError> {
         if self.find_in(payment).is_none() {
             // The ledger ignores the number in this step. A random one makes each copy a different request, so that a
             // second copy with the same id is refused, and not taken for a retry of the first.
@@ -134,43 +134,33 @@ impl TrackedCancellation {
         Ok(())
     }
 
-    /// Follows a cancellation that the platform has done without the ledger. It takes one step, so that no copy is left without
-    /// an answer if the gateway stops.
-    pub async fn catch_up(&self) -> Result<(), GatewayError> {
-        let is_tracked = self.record(Step::Confirmed).await?;
-        if !is_tracked {
-            self.ledger.refund(RequestId::fresh(), &self.step.payment).await?;
-        }
-        Ok(())
-    }
-
     /// Records that the platform has refused a copy because it has cancelled the settlement before, by whatever message.
     /// `before` is the payment as it was when the copy was sent.
     ///
     /// The confirmation has a name of its own. It must neither replace the platform's id in that of another copy, nor end
     /// with the reversal of this message, which has done nothing.
-    pub async fn infer_cancellation(&self, before: &Payment) -> Result<bool, GatewayError> {
-        let Some(now) = self.ledger.payment(&self.step.payment).await? else { return Ok(false) };
+    pub async fn infer_cancellation(&self, before: &Payment) -> Result<(), GatewayError> {
+        let Some(now) = self.ledger.payment(&self.step.payment).await? else { return Ok(()) };
         let reversals =
             |payment: &Payment| payment.cancellations.iter().filter(|known| known.reversed).count();
         // A reversal may have overtaken the platform's answer.
         if has_confirmed_cancellation(&now) || reversals(&now) != reversals(before) {
-            return Ok(false);
+            return Ok(());
         }
         let name = format!("{}{INFERRED}", self.step.reference);
         TrackedCancellation::named(&self.ledger, &now, name).record(Step::Confirmed).await
     }
 
     /// Withdraws the [inferred](Self::infer_cancellation) cancellations of a settlement that stands again.
-    pub async fn withdraw_inferred(&self) -> Result<bool, GatewayError> {
-        let Some(payment) = self.ledger.payment(&self.step.payment).await? else { return Ok(false) };
+    pub async fn withdraw_inferred(&self) -> Result<(), GatewayError> {
+        let Some(payment) = self.ledger.payment(&self.step.payment).await? else { return Ok(()) };
         for known in &payment.cancellations {
             if known.confirmed && known.reference.ends_with(INFERRED) {
                 let inferred = TrackedCancellation::named(&self.ledger, &payment, known.reference.clone());
                 inferred.record(Step::Withdrawn).await?;
             }
         }
-        Ok(true)
+        Ok(())
     }
 
     /// The payment, if its aid has gone back.
@@ -180,13 +170,13 @@ impl TrackedCancellation {
 }
 
 /// Turns a refusal of the ledger into an incident, because the platform has decided already.
-pub fn after_platform(request: &Request, result: Result<bool, GatewayError>) -> Result<(), GatewayError> {
+pub fn after_platform(request: &Request, result: Result<(), GatewayError>) -> Result<(), GatewayError> {
     match result {
         Err(error) if error.is_unreachable() => return Err(GatewayError::Unknown),
         Err(error) => {
             report(Incident::AidAstray, request, "the ledger does not follow the platform", Some(&error))
         }
-        Ok(_) => {}
+        Ok(()) => {}
     }
     Ok(())
 }

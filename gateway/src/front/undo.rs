@@ -1,13 +1,13 @@
 //! Cancels settlements, and reverses messages: first in the ledger, then at the platform.
 //!
 //! The gateway records each step of a cancellation in the ledger, and the ledger decides where the aid is. Copies of a
-//! message may therefore pass several gateways at once. Below rule level 5, the ledger cannot track cancellations. There,
-//! the gateway refunds the aid first, and reverses the refund if the platform refuses.
+//! message may therefore pass several gateways at once.
 
 use super::already_cancelled::{Verdict, verdict};
 use super::key_check::cancellation_needs_key;
 use super::pay::{AnswerSubject, settlement_key, show_aid};
 use super::read_timeout::{FAIL_FAST_TIMEOUT, LEDGER_TIMEOUT};
+use super::rule_check::needs_newer_rules;
 use super::tracked::{TrackedCancellation, after_platform};
 use super::unaided::AidStatus;
 use super::{Exchange, Front, refuse_if_not_sent, retry_in_background};
@@ -21,7 +21,7 @@ use crate::message::{MoneyTransaction, Request, base_infno};
 use crate::payment::{Parts, has_confirmed_cancellation, is_outstanding};
 use crate::settings::Settings;
 use client::v1::{CancellationStep as Step, Payment};
-use client::{Outcome, Reason, RequestId};
+use client::Reason;
 use std::collections::HashSet;
 
 /// The settings about cancellations.
@@ -147,6 +147,7 @@ impl Front {
         self.unaided.record(message, if is_unaided { AidStatus::Unaided } else { AidStatus::PossiblyAided });
         let payment = match found {
             Ok(Some(_)) if self.key_check.is_foreign() => return Err(cancellation_needs_key()),
+            Ok(Some(_)) if self.rule_check.is_too_old() => return Err(needs_newer_rules()),
             Ok(Some(payment)) => payment,
             Ok(None) => return self.cancel_without_payment(exchange, &bill).await,
             Err(_) if is_unaided => return self.cancel_without_ledger(exchange, bill).await,
@@ -156,9 +157,7 @@ impl Front {
 
         let tracked = TrackedCancellation::new(ledger, &payment, &request.msgid);
         let id = ledger.request(&request.infno, &request.msgid);
-        if !tracked.send(id, &payment).await? {
-            return self.cancel_untracked(exchange, id, &payment).await;
-        }
+        tracked.send(id, &payment).await?;
 
         let result = self.send(exchange).await;
         if is_certainly_not_done(&result) {
@@ -201,44 +200,6 @@ impl Front {
                 warn_of_foreign_code(exchange, &mut answer, &payment.institution);
                 break;
             }
-        }
-        Ok(answer)
-    }
-
-    /// Cancels a settlement with aid below rule level 5.
-    async fn cancel_untracked(
-        &self,
-        exchange: &Exchange<'_>,
-        id: RequestId,
-        payment: &Payment,
-    ) -> Result<Answer, GatewayError> {
-        let ledger = &exchange.ledger;
-        let needs_refund = is_outstanding(payment);
-        if needs_refund {
-            ledger.refund(id, &payment.payment).await?;
-        }
-
-        let result = self.send(exchange).await;
-        if self.is_cancelled_already(exchange.request, &result) {
-            return Ok(repeated_cancellation(result?, payment));
-        }
-        if is_certainly_not_done(&result) {
-            // An earlier message may have refunded it. The platform may not have received that one.
-            let is_returned = !needs_refund
-                || match ledger.reverse_request(id).await {
-                    Ok(Outcome::Done(_) | Outcome::Reversed { .. }) => false,
-                    Ok(Outcome::Refused(_)) => true,
-                    Ok(Outcome::Unknown(_)) | Err(_) => return Err(GatewayError::Unknown),
-                };
-            return refused_cancellation(result, if is_returned { Some(payment) } else { None });
-        }
-        let mut answer = withhold_unread(result?)?;
-        if answer.is_done() {
-            if !needs_refund {
-                // An earlier message has refunded it. If that is reversed, this one has still cancelled it.
-                ledger.make_refund_final(id, payment).await?;
-            }
-            show_aid(exchange, &mut answer, payment, AnswerSubject::Cancellation);
         }
         Ok(answer)
     }
@@ -324,7 +285,7 @@ impl Front {
         if money == MoneyTransaction::Settle && is_cancelled(ledger, &original).await {
             let answer = self.send_reversal(exchange).await?;
             if answer.is_done() {
-                after_platform(request, ledger.reverse(infno, &original).await.map(|()| true))?;
+                after_platform(request, ledger.reverse(infno, &original).await)?;
             }
             return Ok(answer);
         }
@@ -454,7 +415,8 @@ async fn return_late_aid(
     info: Fields,
 ) -> Result<(), GatewayError> {
     let Some(payment) = paid(ledger.find(&bill).await?, &bill).filter(is_outstanding) else { return Ok(()) };
-    TrackedCancellation::new(&ledger, &payment, &request.msgid).answered(&info).catch_up().await?;
+    // One step, so that no copy is left without an answer if the gateway stops.
+    TrackedCancellation::new(&ledger, &payment, &request.msgid).answered(&info).record(Step::Confirmed).await?;
     report(Incident::AidAstray, &request, "aid has gone back that the hospital saw as cash", None);
     Ok(())
 }
@@ -475,7 +437,7 @@ fn reverse_later(ledger: &LedgerClient, request: &Request, infno: &str, original
 
 /// True if work in the background needs no further attempt.
 fn is_finished(request: &Request, done: Result<(), GatewayError>) -> bool {
-    after_platform(request, done.map(|()| true)).is_ok()
+    after_platform(request, done).is_ok()
 }
 
 /// The answer to a cancellation that was not done. `payment` is there if its aid has gone back all the same.

@@ -1,12 +1,12 @@
 //! Reconciliation through the gateway: sums and files use the platform's own classes, agency, day and ids.
 
-use super::hospital::{enrol, gateway_for, message, msgid, outstanding_aid};
+use super::hospital::{HOSPITAL, enrol, gateway_for, message, msgid, outstanding_aid};
 use super::messages::{unzip_text, zip_text};
 use super::national::{National, Numbers, day, fen};
 use super::{send, start_ledger};
 
 use client::{Caller, Client};
-use gateway::Gateway;
+use gateway::{Gateway, PersonKey};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -254,16 +254,36 @@ fn payments_of_the_older_rules_stay_in_the_books() {
         cluster.converged().await;
         let client = cluster.client(0);
         let hospital = Hospital::at(seed, cluster, client).await;
-        let mut rows = vec![
-            hospital.settle("TEST-ID-1", "390", "11").await,
-            hospital.settle("TEST-ID-2", "390", "11").await,
-        ];
-        // A cancellation is reversed, and then done.
-        let lost = hospital.msgid();
-        hospital.send_as("2208", &lost, &rows[1].cancellation_data()).await;
-        hospital.send("2601", &json!({"psn_no": "PSNTEST-ID-2", "omsgid": lost, "oinfno": "2208"})).await;
-        assert_eq!(outstanding_aid(&hospital.client, rows[1].text("setl_id")).await, 900);
+        hospital.gateway.check_key().await;
+        let mut rows = Vec::new();
+        for patient in ["TEST-ID-1", "TEST-ID-2"] {
+            let answer = hospital.send("2207", &json!({"psn_no": format!("PSN{patient}"), "medfee_sumamt": 20, "insutype": "390", "med_type": "11"})).await;
+            assert!(answer["warn_msg"].to_string().contains("规则级别"), "{answer}");
+            rows.push(Row::of(&answer));
+        }
         rows.push(hospital.cancel(&rows[1]).await);
+        assert_eq!(rows.iter().map(Row::aid).collect::<Vec<_>>(), [0; 3]);
+
+        // A gateway of that time has paid both without the platform's classes, and has refunded the second.
+        let till = hospital.client.acting_as(Caller::institution(HOSPITAL));
+        for (number, row) in rows[..2].iter().enumerate() {
+            let patient = PersonKey::new("sandbox").person("01", &format!("TEST-ID-{}", number + 1)).to_string();
+            let settle = till.settle(patient, HOSPITAL, "9.00".parse().expect("an amount")).without_own_account();
+            let settle = settle.reference(hospital.msgid()).bill(row.text("setl_id")).med_type("11");
+            let paid = settle.send().await.expect("an answer").done().expect("it is paid");
+            if number == 1 {
+                let refund = till.refund(&paid.settled().expect("a payment").payment);
+                refund.send().await.expect("an answer").done().expect("it is refunded");
+            }
+        }
+        for (row, aid) in rows.iter_mut().zip([900, 900, -900]) {
+            for (name, change) in [("acct_pay", aid), ("acct_mulaid_pay", aid), ("psn_cash_pay", -aid)] {
+                row.0[name] = Numbers::Plain.write(fen(&row.0[name]) + change).into();
+            }
+        }
+        let held = hospital.send("2208", &rows[0].cancellation_data()).await;
+        assert!(held["err_msg"].to_string().contains("规则级别"), "{held}");
+
         // The ledger has neither the agency nor the day, and the hospital hears that.
         let both = json!({"stmt_begndate": day(1), "stmt_enddate": day(0), "insutype": "390"});
         let answer = hospital.send("3201", &Row::sums(&rows, both)).await;
@@ -273,8 +293,9 @@ fn payments_of_the_older_rules_stay_in_the_books() {
             "{answer}"
         );
 
-        let finalized = hospital.client.acting_as(Caller::National).activate_rules(5).send().await;
+        let finalized = hospital.client.acting_as(Caller::National).activate_rules(6).send().await;
         finalized.expect("an answer").done().expect("the only node knows the level");
+        hospital.gateway.check_key().await;
         rows.push(hospital.cancel(&rows[0]).await);
         assert_eq!(rows.iter().map(Row::aid).collect::<Vec<_>>(), [900, 900, -900, -900]);
         assert_eq!(hospital.differing_rows(&rows, rows[0].day()).await, "");
