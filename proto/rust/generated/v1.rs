@@ -315,8 +315,6 @@ pub enum Reason {
     ReversalImpossible = 626,
     /// The correction is larger than what is left of the entries that it takes back.
     CorrectionTooLarge = 638,
-    /// The province reports that it has caught up, and no file of a till was entered.
-    TillsNotEntered = 644,
     /// The request is malformed. The field is named.
     InvalidArgument = 9001,
     /// The message or the batch is larger than the server accepts.
@@ -531,7 +529,6 @@ impl Reason {
             Self::NotReversible => "REASON_NOT_REVERSIBLE",
             Self::ReversalImpossible => "REASON_REVERSAL_IMPOSSIBLE",
             Self::CorrectionTooLarge => "REASON_CORRECTION_TOO_LARGE",
-            Self::TillsNotEntered => "REASON_TILLS_NOT_ENTERED",
             Self::InvalidArgument => "REASON_INVALID_ARGUMENT",
             Self::MessageTooLarge => "REASON_MESSAGE_TOO_LARGE",
             Self::NoLeader => "REASON_NO_LEADER",
@@ -706,7 +703,6 @@ impl Reason {
             "REASON_NOT_REVERSIBLE" => Some(Self::NotReversible),
             "REASON_REVERSAL_IMPOSSIBLE" => Some(Self::ReversalImpossible),
             "REASON_CORRECTION_TOO_LARGE" => Some(Self::CorrectionTooLarge),
-            "REASON_TILLS_NOT_ENTERED" => Some(Self::TillsNotEntered),
             "REASON_INVALID_ARGUMENT" => Some(Self::InvalidArgument),
             "REASON_MESSAGE_TOO_LARGE" => Some(Self::MessageTooLarge),
             "REASON_NO_LEADER" => Some(Self::NoLeader),
@@ -3551,7 +3547,8 @@ impl ::prost::Name for SetPersonKeys {
     }
 }
 /// Says that a province has entered again what a restore has lost. Until then, its gateways hold each
-/// cancellation that may concern a lost payment. From an institution, it only says that a file of its till was entered.
+/// cancellation that may concern a lost payment. They go on doing so for each institution whose file `gongji reenter` has
+/// not entered. From an institution, it only says that its file was entered.
 /// It has no event. Needs rule level 9.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ReportCaughtUp {
@@ -3561,9 +3558,6 @@ pub struct ReportCaughtUp {
     /// True to take back a report that was too early. The province is then catching up again.
     #[prost(bool, tag = "2")]
     pub withdrawn: bool,
-    /// True if the province has no file of a till to enter. Otherwise the report is refused until `gongji reenter` has run.
-    #[prost(bool, tag = "3")]
-    pub no_files: bool,
 }
 impl ::prost::Name for ReportCaughtUp {
     const NAME: &'static str = "ReportCaughtUp";
@@ -11680,6 +11674,9 @@ pub struct Restore {
     /// The time at which the province of the request's institution has withdrawn its report. Older files of tills may lack cancellations.
     #[prost(message, optional, tag = "5")]
     pub withdrawn_at: ::core::option::Option<::prost_types::Timestamp>,
+    /// True until the file of the request's institution is entered. Gateways treat it as catching up, also after its province has reported.
+    #[prost(bool, tag = "6")]
+    pub awaits_file: bool,
 }
 impl ::prost::Name for Restore {
     const NAME: &'static str = "Restore";

@@ -199,11 +199,3 @@ impl Call<pb::SetTariff> {
         self
     }
 }
-
-impl Call<pb::ReportCaughtUp> {
-    /// Says that the province has no file of a till to enter.
-    pub fn no_files(mut self) -> Call<pb::ReportCaughtUp> {
-        self.verb.no_files = true;
-        self
-    }
-}

@@ -318,7 +318,7 @@ conversions! {
     SetRestrictions { seals_from, removed_nodes, revocation_lists }
     ReportExport { written_at, digest }
     SetPersonKeys { fingerprints }
-    ReportCaughtUp { province, withdrawn, no_files }
+    ReportCaughtUp { province, withdrawn }
     ReportLostBill { bill }
 }
 
