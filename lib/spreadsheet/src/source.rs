@@ -4,15 +4,14 @@ use crate::continuation::continues_table;
 use crate::header::{HEAD_BYTES, Header, find_sheet};
 use crate::naming::Naming;
 use crate::text::{TextReader, detect_encoding, is_blank};
-use crate::workbook::{FileCursor, SheetCsv, Workbook, is_workbook};
+use crate::workbook::{Workbook, is_workbook};
 use encoding_rs::Encoding;
-use rustix::fs::{MemfdFlags, memfd_create};
 use std::fs::File;
-use std::io::{self, BufReader, Chain, Cursor, Read};
+use std::io::{self, BufReader, Chain, Cursor, Read, Seek, SeekFrom};
 
 /// The bytes of a table.
 pub trait TableInput: Read {
-    /// Their file, if it allows random access. A workbook without one is copied into memory.
+    /// Their file, if it allows random access.
     fn file(&self) -> Option<File> {
         None
     }
@@ -32,7 +31,7 @@ type Peeked<R> = Chain<Cursor<Vec<u8>>, R>;
 /// A table as csv.
 pub enum CsvSource<R: Read> {
     Text(Box<Peeked<TextReader<Peeked<R>>>>),
-    Sheet(Box<SheetCsv>),
+    Sheet(Cursor<Vec<u8>>),
 }
 
 impl<R: Read> Read for CsvSource<R> {
@@ -62,10 +61,10 @@ pub fn open<R: TableInput>(
 ) -> Result<OpenTable<R>, String> {
     let start = read_head(&mut file)?;
     if is_workbook(&start) {
-        let workbook = open_workbook(&start, file)?;
+        let workbook = Workbook::open(start.chain(file))?;
         let (tab, header) = find_sheet(&workbook, layouts, namings)?;
         check_whole(&workbook, tab, &header)?;
-        let csv = CsvSource::Sheet(Box::new(workbook.sheet_csv(tab)?));
+        let csv = CsvSource::Sheet(Cursor::new(workbook.sheet_csv(tab)?));
         return Ok(OpenTable { csv, header, sheet: Some(workbook.tabs[tab].name.clone()), encoding: None });
     }
 
@@ -91,10 +90,19 @@ pub fn open<R: TableInput>(
 /// The encoding of a text whose first bytes were read already. That of a pipe is decided by those alone.
 pub fn encoding_of(start: &[u8], rest: &impl TableInput) -> Result<&'static Encoding, String> {
     let encoding = match rest.file() {
-        Some(file) => FileCursor::new(file).and_then(|file| detect_encoding(BufReader::new(file))),
+        Some(file) => encoding_of_file(&file),
         None => detect_encoding(start),
     };
     encoding.map_err(|error| error.to_string())
+}
+
+/// Reads a file from its beginning, and leaves its offset as it was.
+fn encoding_of_file(mut file: &File) -> io::Result<&'static Encoding> {
+    let offset = file.stream_position()?;
+    file.rewind()?;
+    let encoding = detect_encoding(BufReader::new(file))?;
+    file.seek(SeekFrom::Start(offset))?;
+    Ok(encoding)
 }
 
 /// Refuses a table that goes on, without its headings, on another visible sheet.
@@ -127,7 +135,7 @@ pub fn has_header(
         let mut text = TextReader::new(&start[..], encoding_of(&start, &file)?);
         return Ok(Header::find(&read_head(&mut text)?, layouts, namings).is_ok());
     }
-    let workbook = open_workbook(&start, file)?;
+    let workbook = Workbook::open(start.chain(file))?;
     for (number, tab) in workbook.tabs.iter().enumerate() {
         if !tab.is_hidden && Header::find(&workbook.head(number, HEAD_BYTES)?, layouts, namings).is_ok() {
             return Ok(true);
@@ -142,7 +150,7 @@ pub fn sheet_names(mut file: impl TableInput) -> Result<Option<Vec<String>>, Str
     if !is_workbook(&start) {
         return Ok(None);
     }
-    let workbook = open_workbook(&start, file)?;
+    let workbook = Workbook::open(start.chain(file))?;
     Ok(Some(workbook.tabs.into_iter().map(|tab| tab.name).collect()))
 }
 
@@ -150,19 +158,4 @@ fn read_head(input: &mut impl Read) -> Result<Vec<u8>, String> {
     let mut head = Vec::new();
     input.take(HEAD_BYTES).read_to_end(&mut head).map_err(|error| error.to_string())?;
     Ok(head)
-}
-
-/// Opens a workbook whose first bytes were read already.
-fn open_workbook(start: &[u8], rest: impl TableInput) -> Result<Workbook, String> {
-    let file = match rest.file() {
-        Some(file) => file,
-        None => copy_into_memory(start.chain(rest)).map_err(|error| error.to_string())?,
-    };
-    Workbook::open(file)
-}
-
-fn copy_into_memory(mut input: impl Read) -> io::Result<File> {
-    let mut copy = File::from(memfd_create("workbook", MemfdFlags::CLOEXEC)?);
-    io::copy(&mut input, &mut copy)?;
-    Ok(copy)
 }

@@ -1,27 +1,27 @@
 //! Reads a sheet of a workbook as csv, so that all tables are read in one way.
 //!
-//! The csv is made row by row while it is read. Control characters, which nobody can type, mark what csv cannot express:
-//! that a cell is a number, a date, a part of merged cells, or a formula without a result.
+//! Control characters, which nobody can type, mark what csv cannot express: that a cell is a number, a date, a part of
+//! merged cells, or a formula without a result.
 
 mod archive;
-mod formats;
-mod in_memory;
-mod xlsx;
+mod display;
+mod sheet_csv;
 
-use crate::text::is_blank;
-pub(crate) use archive::FileCursor;
-use calamine::ExcelDateTime;
-use std::fs::File;
-use std::io::{self, Cursor, Read};
-use std::iter::Peekable;
-use xlsx::Xlsx;
+use calamine::{Data, DataRef, Reader, SheetType, SheetVisible, Sheets, Xlsx};
+use calamine::{Ods, OdsError, Xls, XlsError, XlsxError};
+use display::{NumberFormat, display_cell};
+use sheet_csv::{TextCell, sheet_csv};
+use std::cell::RefCell;
+use std::collections::HashSet;
+use std::io::{Cursor, Read};
+use std::sync::Arc;
 
 /// The first bytes of the formats xlsx, xlsb and ods.
 const ZIP_MAGIC: &[u8] = b"PK\x03\x04";
 /// The first bytes of the format xls, and of an xlsx file with a password.
 const OLE_MAGIC: &[u8] = b"\xd0\xcf\x11\xe0";
-/// The number of columns that are read. A cell further to the right was filled by accident.
-const MAX_COLUMNS: u32 = 1_024;
+/// The largest file, and the largest csv of a sheet. Both are held in memory.
+const MAX_BYTES: usize = 512 << 20;
 
 /// The marker before a cell that the workbook holds as a number.
 pub const NUMBER_MARKER: char = '\u{1}';
@@ -44,188 +44,148 @@ pub struct Tab {
     pub is_hidden: bool,
 }
 
-/// A cell that is not empty. Rows and columns count from 0.
-#[derive(Clone, Debug)]
-struct FilledCell {
-    row: u32,
-    column: u32,
-    text: String,
-}
-
-/// The position of a cell. Rows and columns count from 0.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-struct CellPosition {
-    row: u32,
-    column: u32,
-}
-
-/// A rectangle of merged cells.
-#[derive(Clone, Copy, Debug)]
-struct MergedRange {
-    first: CellPosition,
-    last: CellPosition,
-}
-
-/// Merged cells that reach into the current row.
-struct OpenMerge {
-    range: MergedRange,
-    /// The text of the first cell.
-    text: String,
-}
-
-/// The cells of a sheet, row by row.
-type Cells = Box<dyn Iterator<Item = Result<FilledCell, String>> + Send>;
+type Input = Cursor<Arc<[u8]>>;
 
 /// An open workbook.
 pub struct Workbook {
     pub tabs: Vec<Tab>,
-    sheets: Sheets,
-}
-
-enum Sheets {
-    Xlsx(Xlsx),
-    /// The sheets of other formats, which are in memory.
-    InMemory(Vec<in_memory::LoadedSheet>),
+    sheets: RefCell<Sheets<Input>>,
+    /// True if a formula's result of 0 only stands in for the real one.
+    is_uncalculated: bool,
 }
 
 impl Workbook {
     /// # Errors
     /// The file is damaged, is too large, or has a password.
-    pub fn open(file: File) -> Result<Workbook, String> {
-        let file = FileCursor::new(file).map_err(|error| error.to_string())?;
-        // An xls file may hold a zip archive too, with its theme.
-        let mut magic = [0; ZIP_MAGIC.len()];
-        file.clone().read_exact(&mut magic).map_err(|_| damaged())?;
-        let xlsx = if magic == ZIP_MAGIC { Xlsx::open(file.clone())? } else { None };
-        Ok(match xlsx {
-            Some((tabs, xlsx)) => Workbook { tabs, sheets: Sheets::Xlsx(xlsx) },
-            None => {
-                let (tabs, sheets) = in_memory::read(file)?.into_iter().unzip();
-                Workbook { tabs, sheets: Sheets::InMemory(sheets) }
-            }
-        })
+    pub fn open(file: impl Read) -> Result<Workbook, String> {
+        let mut bytes = Vec::new();
+        file.take(MAX_BYTES as u64 + 1).read_to_end(&mut bytes).map_err(|error| error.to_string())?;
+        if bytes.len() > MAX_BYTES {
+            return Err(archive::too_large());
+        }
+        let is_uncalculated = archive::check(&bytes)?;
+        let file: Input = Cursor::new(bytes.into());
+        let sheets = calamine::open_workbook_auto_from_rs(file.clone()).map_err(|_| why_unreadable(&file))?;
+        // Charts have no cells.
+        let tables = sheets.sheets_metadata().iter().filter(|sheet| sheet.typ == SheetType::WorkSheet);
+        let tabs: Vec<Tab> = tables
+            .map(|sheet| Tab { name: sheet.name.clone(), is_hidden: sheet.visible != SheetVisible::Visible })
+            .collect();
+        if tabs.is_empty() {
+            return Err(damaged());
+        }
+        Ok(Workbook { tabs, sheets: RefCell::new(sheets), is_uncalculated })
     }
 
     /// The first bytes of a sheet's csv. Merged cells have their text only once.
     pub fn head(&self, tab: usize, bytes: u64) -> Result<Vec<u8>, String> {
-        let mut head = Vec::new();
-        let read = SheetCsv::new(self.cells(tab)?, Vec::new()).take(bytes).read_to_end(&mut head);
-        read.map(|_| head).map_err(|error| error.to_string())
+        let name = &self.tabs[tab].name;
+        let bytes = bytes as usize;
+        let mut csv = match &mut *self.sheets.borrow_mut() {
+            Sheets::Xlsx(xlsx) => sheet_csv(streamed_cells(xlsx, name, HashSet::new())?, Vec::new(), bytes),
+            sheets => sheet_csv(loaded_cells(sheets, name)?, Vec::new(), bytes),
+        }?;
+        csv.truncate(bytes);
+        Ok(csv)
     }
 
     /// A whole sheet as csv.
-    pub fn sheet_csv(&self, tab: usize) -> Result<SheetCsv, String> {
-        let merges = match &self.sheets {
-            Sheets::Xlsx(xlsx) => xlsx.merges(tab)?,
-            Sheets::InMemory(sheets) => sheets[tab].merges.clone(),
+    pub fn sheet_csv(&self, tab: usize) -> Result<Vec<u8>, String> {
+        let name = &self.tabs[tab].name;
+        let csv = match &mut *self.sheets.borrow_mut() {
+            Sheets::Xlsx(xlsx) => {
+                let merges = xlsx.merge_cells_by_sheet_name(name).map_err(|_| damaged())?;
+                let formulas = formulas_without_result(xlsx, name, self.is_uncalculated).map_err(|_| damaged())?;
+                sheet_csv(streamed_cells(xlsx, name, formulas)?, merges, MAX_BYTES)
+            }
+            sheets => {
+                let merges = match sheets {
+                    Sheets::Xls(xls) => xls.merge_cells_by_sheet_name(name).map_err(|_| damaged())?,
+                    _ => Vec::new(),
+                };
+                sheet_csv(loaded_cells(sheets, name)?, merges, MAX_BYTES)
+            }
+        }?;
+        if csv.len() > MAX_BYTES { Err(archive::too_large()) } else { Ok(csv) }
+    }
+}
+
+/// The cells of an xlsx file. Only that format shows its number formats, and can be read without holding all cells.
+fn streamed_cells<'a>(
+    xlsx: &'a mut Xlsx<Input>,
+    name: &str,
+    uncalculated: HashSet<(u32, u32)>,
+) -> Result<impl Iterator<Item = Result<TextCell, String>> + use<'a>, String> {
+    let mut reader = xlsx.worksheet_cells_reader(name).map_err(|_| damaged())?;
+    let codes = reader.styles().iter().map(|style| style.number_format.as_ref().map(|format| &format.format_code));
+    let formats: Vec<NumberFormat> = codes.map(|code| code.map(|code| NumberFormat::from_code(code)).unwrap_or_default()).collect();
+    let mut has_ended = false;
+    let cells = std::iter::from_fn(move || {
+        let next = if has_ended { None } else { reader.next_cell_with_style_id().transpose() };
+        has_ended = next.is_none();
+        next
+    });
+    Ok(cells.map(move |cell| {
+        let (cell, style) = cell.map_err(|_| damaged())?;
+        let (row, column) = cell.get_position();
+        let text = if uncalculated.contains(&(row, column)) {
+            UNCALCULATED.to_owned()
+        } else {
+            display_cell(&cell.get_value().clone().into(), formats.get(style).copied().unwrap_or_default())
         };
-        Ok(SheetCsv::new(self.cells(tab)?, merges))
-    }
-
-    fn cells(&self, tab: usize) -> Result<Cells, String> {
-        Ok(match &self.sheets {
-            Sheets::Xlsx(xlsx) => Box::new(xlsx.cells(tab)?),
-            Sheets::InMemory(sheets) => {
-                let cells = sheets[tab].cells.clone();
-                Box::new((0..cells.len()).map(move |index| Ok(cells[index].clone())))
-            }
-        })
-    }
+        Ok(TextCell { row, column, text })
+    }))
 }
 
-/// A sheet as csv. Its lines are the rows of the sheet.
-pub struct SheetCsv {
-    cells: Peekable<Cells>,
-    /// The merged cells further down, the last ones first.
-    pending_merges: Vec<MergedRange>,
-    /// The merged cells that reach into the current row.
-    open_merges: Vec<OpenMerge>,
-    /// The number of lines that were made.
-    rows: u32,
-    buffer: Cursor<Vec<u8>>,
+fn formulas_without_result(
+    xlsx: &mut Xlsx<Input>,
+    name: &str,
+    is_uncalculated: bool,
+) -> Result<HashSet<(u32, u32)>, XlsxError> {
+    let mut reader = xlsx.worksheet_cells_reader(name)?;
+    let mut positions = HashSet::new();
+    while let Some(cell) = reader.next_cell_with_formula_metadata()? {
+        let is_placeholder = match cell.value {
+            DataRef::Float(number) => is_uncalculated && number == 0.0,
+            DataRef::DateTime(time) => is_uncalculated && time.as_f64() == 0.0,
+            ref value => *value == DataRef::Empty,
+        };
+        if cell.formula.is_some() && is_placeholder {
+            positions.insert(cell.pos);
+        }
+    }
+    Ok(positions)
 }
 
-impl SheetCsv {
-    fn new(cells: Cells, mut merges: Vec<MergedRange>) -> SheetCsv {
-        merges.sort_unstable_by_key(|merge| std::cmp::Reverse(merge.first));
-        let is_in_range =
-            |cell: &Result<FilledCell, String>| !cell.as_ref().is_ok_and(|cell| cell.column >= MAX_COLUMNS);
-        let cells: Cells = Box::new(cells.filter(is_in_range));
-        SheetCsv {
-            cells: cells.peekable(),
-            pending_merges: merges,
-            open_merges: Vec::new(),
-            rows: 0,
-            buffer: Cursor::default(),
-        }
-    }
-
-    /// The csv of the next row that has a cell, after a line end for each empty row above it. Empty after the last row.
-    fn next_line(&mut self) -> Result<Vec<u8>, String> {
-        let Some(first) = self.cells.next().transpose()? else { return Ok(Vec::new()) };
-        let row = first.row;
-        let mut texts = Vec::new();
-        let mut next = Some(first);
-        while let Some(cell) = next {
-            *cell_mut(&mut texts, cell.column) = cell.text;
-            next = self.cells.next_if(|cell| !cell.as_ref().is_ok_and(|cell| cell.row != row)).transpose()?;
-        }
-        self.apply_merges(row, &mut texts);
-        let empty = row.checked_sub(self.rows).ok_or_else(damaged)?;
-        self.rows = row + 1;
-        let mut line = "\n".repeat(empty as usize);
-        for text in texts {
-            line.push('"');
-            line += &if text.contains('"') { text.replace('"', "\"\"") } else { text };
-            line += "\",";
-        }
-        line.pop();
-        line.push('\n');
-        Ok(line.into_bytes())
-    }
-
-    /// Repeats the text of merged cells in each of their rows, and clears the cells that they hide.
-    fn apply_merges(&mut self, row: u32, texts: &mut Vec<String>) {
-        while let Some(range) = self.pending_merges.pop_if(|range| range.first.row <= row) {
-            let text = match texts.get(range.first.column as usize) {
-                Some(text) if range.first.row == row => text.clone(),
-                _ => String::new(),
-            };
-            self.open_merges.push(OpenMerge { range, text });
-        }
-        self.open_merges.retain(|merge| merge.range.last.row >= row);
-
-        for OpenMerge { range: MergedRange { first, last }, text } in &self.open_merges {
-            for hidden in texts.iter_mut().take(last.column as usize + 1).skip(first.column as usize) {
-                hidden.clear();
-            }
-            if !text.is_empty() {
-                *cell_mut(texts, first.column) =
-                    if first.row == row { text.clone() } else { format!("{text}{MERGED_MARKER}") };
-            }
-        }
-    }
+/// The cells of any other format, row by row.
+fn loaded_cells(
+    sheets: &mut Sheets<Input>,
+    name: &str,
+) -> Result<impl Iterator<Item = Result<TextCell, String>> + use<>, String> {
+    let values = sheets.worksheet_range(name).map_err(|_| damaged())?;
+    let formulas = sheets.worksheet_formula(name).unwrap_or_default();
+    let cell_at = |start: Option<(u32, u32)>, row: usize, column: usize, text| {
+        let (above, left) = start.unwrap_or_default();
+        TextCell { row: above + row as u32, column: left + column as u32, text } // a sheet has a million rows
+    };
+    let results = values
+        .used_cells()
+        .map(|(row, column, cell)| cell_at(values.start(), row, column, display_cell(cell, NumberFormat::Plain)));
+    let uncalculated = formulas
+        .used_cells()
+        .map(|(row, column, _)| cell_at(formulas.start(), row, column, UNCALCULATED.into()))
+        .filter(|cell| matches!(values.get_value((cell.row, cell.column)), None | Some(Data::Empty)));
+    let mut cells: Vec<TextCell> = results.chain(uncalculated).collect();
+    cells.sort_by_key(|cell| cell.row);
+    Ok(cells.into_iter().map(Ok))
 }
 
-/// The text of a column in a row, which grows to hold it.
-fn cell_mut(texts: &mut Vec<String>, column: u32) -> &mut String {
-    let column = column as usize;
-    if texts.len() <= column {
-        texts.resize(column + 1, String::new());
-    }
-    &mut texts[column]
-}
-
-impl Read for SheetCsv {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        match self.buffer.read(buffer)? {
-            0 if !buffer.is_empty() => {
-                self.buffer = Cursor::new(self.next_line().map_err(io::Error::other)?);
-                self.buffer.read(buffer)
-            }
-            read => Ok(read),
-        }
-    }
+/// The cause that calamine leaves out when it has tried all formats.
+fn why_unreadable(file: &Input) -> String {
+    let has_password = matches!(Xlsx::new(file.clone()), Err(XlsxError::Password))
+        || matches!(Xls::new(file.clone()), Err(XlsError::Password))
+        || matches!(Ods::new(file.clone()), Err(OdsError::Password));
+    if has_password { tr!("it has a password: save it without one") } else { damaged() }
 }
 
 fn damaged() -> String {
@@ -241,35 +201,6 @@ pub fn cell_name(row: u64, column: usize) -> String {
         left = (left - 1) / 26;
     }
     format!("{letters}{}", row + 1)
-}
-
-/// A text on one line.
-fn display_text(text: &str) -> String {
-    text.trim_matches(is_blank).replace(['\r', '\n'], " ")
-}
-
-/// Rounds a number to the fifteen digits that a spreadsheet shows. Further digits are errors of calculation.
-fn display_number(number: f64) -> f64 {
-    format!("{number:.14e}").parse().unwrap_or(number)
-}
-
-fn display_time(time: ExcelDateTime) -> String {
-    if !time.is_datetime() {
-        return format!("{DATE_MARKER}{time}");
-    }
-    let (year, month, day, hour, minute, second, _) = time.to_ymd_hms_milli();
-    match (hour, minute, second) {
-        (0, 0, 0) => format!("{DATE_MARKER}{year}-{month:02}-{day:02}"),
-        _ => format!("{DATE_MARKER}{year}-{month:02}-{day:02} {hour:02}:{minute:02}:{second:02}"),
-    }
-}
-
-/// A time that the workbook holds as `2026-10-03T09:30:00`.
-fn display_iso_time(time: &str) -> String {
-    format!(
-        "{DATE_MARKER}{}",
-        display_text(time).trim_end_matches('Z').trim_end_matches("T00:00:00").replace('T', " ")
-    )
 }
 
 #[cfg(test)]
