@@ -3,9 +3,9 @@
 use crate::budget::MemoryBudget;
 use crate::error::GatewayError;
 use crate::front::is_kept_by_ledger;
+use crate::front::rule_check::{MIN_RULE_LEVEL, has_old_rules};
 use crate::handler::{Credentials, Gateway};
 use crate::ids;
-use crate::front::rule_check::{MIN_RULE_LEVEL, has_old_rules};
 use crate::key_status::KeyStatus;
 use crate::ledger::LedgerClient;
 use crate::monitor::Monitor;
@@ -80,7 +80,8 @@ impl Gateway {
 
         if has_old_rules(&client).await.map_err(|_| unanswered())? {
             let what = tr!("a gateway needs rule level {level} or later", MIN_RULE_LEVEL);
-            return Err(CliError::new(Exit::Differs, what).next(tr!("the national operator runs: gongji upgrade finalize")));
+            return Err(CliError::new(Exit::Differs, what)
+                .next(tr!("the national operator runs: gongji upgrade finalize")));
         }
 
         let mut warnings = Vec::new();

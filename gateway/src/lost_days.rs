@@ -36,10 +36,8 @@ impl LostDays {
                 lost_after,
                 // The machine that has restored it may have had a wrong clock.
                 restored_at: restored_at.max(lost_after),
-                is_catching_up: restore.awaits_file || restore
-                    .catching_up
-                    .iter()
-                    .any(|code| Some(&**code) == ids::province(institution)),
+                is_catching_up: restore.awaits_file
+                    || restore.catching_up.iter().any(|code| Some(&**code) == ids::province(institution)),
             }
         }))
     }

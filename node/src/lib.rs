@@ -16,8 +16,8 @@
 //! * [`server`] starts and stops a node.
 //! * [`console`] serves a page for browsers at a port of its own, and metrics.
 //! * [`service`] has the gRPC services, and the same by HTTP.
-//! * [`tasks`] are the background tasks.
-//! * `shared` has the parts that all services and tasks use.
+//! * `tasks` are the background tasks.
+//! * `peers` calls the other members.
 //! * [`autopilot`] decides when a voter is replaced, and when the lead moves to a preferred node.
 //! * `notary` keeps a tree of hashes over all decisions, and signs its root. So a decision can be
 //!   proved without trusting a node.
@@ -36,14 +36,14 @@ pub mod health;
 pub mod listener;
 mod notary;
 pub mod offline;
+mod peers;
 mod pipeline;
 pub mod propose;
 pub mod raft;
 pub mod read;
 pub mod server;
 pub mod service;
-mod shared;
-pub mod tasks;
+mod tasks;
 pub mod trust;
 
 pub use {host, state, wire};

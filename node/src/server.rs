@@ -5,47 +5,37 @@
 
 mod port;
 mod recovery;
+mod wiring;
 
 use crate::console::{self, ConsoleSettings};
-use crate::health::activity::Activity;
 use crate::health::admin_log::AdminLog;
-use crate::health::durations::CallTimes;
-use crate::health::last_backup::Confirmations;
-use crate::health::start_progress::{Phase, StartProgress};
-use crate::listener::{Budget, GroupQueues, RateLimiter, Sessions};
-use crate::notary::Notary;
+use crate::health::start_progress::StartProgress;
 use crate::offline::data_dir::{DataDir, Expected};
 use crate::propose::Proposer;
 use crate::raft::consensus::RaftSettings;
 use crate::raft::log::LogSettings;
 use crate::raft::transport::{ConnectionPool, Transport};
-use crate::raft::{Consensus, Member, NodeId, SnapshotProgress, salvage};
+use crate::raft::{Consensus, Member, NodeId, salvage};
 use crate::read::Reads;
+use crate::service::shared::{Addresses, Shared};
 use crate::service::starting::{LentFiles, StartingNode};
 use crate::service::{cluster::ClusterService, ledger::LedgerService, peer::PeerService, serve};
-use crate::shared::{Addresses, Shared, until_stop};
-use crate::tasks::{
-    autopilot, backfill, divergence, heads, progress, promise_check, restrictions, scrub, tick, trail,
-};
+use crate::tasks::trail;
 use crate::trust::certificate::Certificate;
-use crate::trust::seal::SealCheck;
 use client::trust::Keyring;
 use futures::future::BoxFuture;
 use host::Task;
 use host::clock::Clock;
-use host::fatal::FatalSignal;
 use host::fault::Fault;
-use parking_lot::Mutex;
 use port::{Connections, Ports};
 use proto::v1::peer_server::PeerServer;
 use recovery::Storage;
 use state::{State, StateSettings};
 use std::net::SocketAddr;
 use std::path::PathBuf;
-use std::sync::atomic::AtomicU64;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::{Notify, oneshot, watch};
+use tokio::sync::{oneshot, watch};
 use tonic::service::Routes;
 
 /// The timeout for the leadership transfer of a leader that stops.
@@ -54,15 +44,6 @@ const TRANSFER_TIMEOUT: Duration = Duration::from_secs(2);
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 /// The interval at which a starting node checks if it has caught up.
 const READY_POLL_INTERVAL: Duration = Duration::from_millis(100);
-/// The maximum number of undecided transactions of all clients. One connection may have a quarter of them.
-const MAX_UNDECIDED_TRANSACTIONS: usize = 256 << 10;
-/// The average number of transactions that an institution may send to this node in a second.
-///
-/// The ledger also remembers what it refuses, so a broken program of one hospital could fill all
-/// disks. The largest hospitals need some ten transactions a second.
-const INSTITUTION_RATE: u32 = 200;
-/// The memory for long answers, and for all answers that clients have not read.
-const MAX_ANSWER_BYTES: usize = 256 << 20;
 
 /// The settings of a node.
 #[derive(Clone, Debug)]
@@ -113,7 +94,6 @@ pub struct Node {
     shared: Arc<Shared>,
     stop: watch::Sender<bool>,
     servers: Vec<Task<()>>,
-    fatal: FatalSignal,
 }
 
 impl Node {
@@ -156,7 +136,7 @@ impl Node {
                 .state
                 .set_part_fetcher(move |membership, part| pool.fetch_part_blocking(membership, part));
             admin_log.record(&format!("node/{}", settings.node), "start", env!("CARGO_PKG_VERSION"));
-            Node::assemble(settings, storage, &starting).await
+            wiring::assemble(settings, storage, &starting, Some(admin_log)).await
         };
         let node = node.await;
         drop(started);
@@ -164,25 +144,22 @@ impl Node {
         host::blocking(move || starting.files.lend_state(None)).await?;
 
         let mut node = node?;
-        node.serve(connections, console, admin_log);
+        node.serve(connections, console);
         Ok(node)
     }
 
     /// Starts the servers for peers, clients and browsers.
-    fn serve(&mut self, connections: Connections, console: ConsoleSettings, admin_log: Arc<AdminLog>) {
+    fn serve(&mut self, connections: Connections, console: ConsoleSettings) {
         let shared = &self.shared;
-        shared.admin_log.get_or_init(|| admin_log);
-        self.fatal.spawn_critical("the signatures of the trail", trail::run(shared.clone()));
-
         let Connections { peers, clients, browsers } = connections;
         let services = serve::client_services(shared.clone());
         let browser_server = console::serve(shared.clone(), services.clone(), console, browsers);
         let peer_server = serve::serve_peers(shared.clone(), peers);
         let client_server = serve::serve_clients(shared.clone(), services, clients);
         self.servers = vec![
-            self.fatal.spawn_critical("the server for peers", peer_server),
-            self.fatal.spawn_critical("the server for clients", client_server),
-            self.fatal.spawn_critical("the server for browsers", browser_server),
+            shared.fatal.spawn_critical("the server for peers", peer_server),
+            shared.fatal.spawn_critical("the server for clients", client_server),
+            shared.fatal.spawn_critical("the server for browsers", browser_server),
         ];
     }
 
@@ -201,107 +178,8 @@ impl Node {
                 open_data_dir(&settings, addresses, StartProgress::default(), connect).await?;
             serve_start(starting.peer_routes());
             let storage = Storage::open(data_dir, &settings, &starting).await?;
-            Node::assemble(settings, storage, &starting).await
+            wiring::assemble(settings, storage, &starting, None).await
         })
-    }
-
-    /// Starts consensus and the background tasks.
-    async fn assemble(settings: Settings, storage: Storage, starting: &StartingNode) -> Result<Node, Fault> {
-        let Storage { data_dir, state, log } = storage;
-        let node = settings.node;
-        let pool = starting.pool.clone();
-        let last_log_index = log.last_index();
-
-        let (applied_sender, applied) = watch::channel(0);
-        let indexes = state.applied().index()..=last_log_index;
-        starting.progress.enter(Phase::Replaying { indexes, applied: applied.clone() });
-        let clock = settings.clock.clone();
-        let consensus =
-            Consensus::start(node, &settings.raft, log, state.clone(), pool.clone(), clock, applied_sender)
-                .await
-                // Consensus knows only the text of a fault in the replay.
-                .map_err(|fault| {
-                    state
-                        .fault()
-                        .borrow()
-                        .clone()
-                        .filter(|fault| matches!(fault, Fault::Panicked { .. }))
-                        .unwrap_or(fault)
-                })?;
-        consensus.removed.send_replace(data_dir.is_removed());
-        if data_dir.is_copy() {
-            consensus.require_vote_floor();
-        }
-
-        let seals =
-            settings.keyring.as_ref().map(|keyring| SealCheck::new(keyring, node, settings.seals_from));
-        let seals = seals.map(Arc::new);
-        let notary = Arc::new(Notary::start(node, state.clone(), seals.clone())?);
-
-        let has_sessions = settings.keyring.is_some() && settings.console.drill.is_none();
-        let cores = std::thread::available_parallelism().map_or(1, usize::from);
-        let (stop, stopping) = watch::channel(false);
-        let fatal = FatalSignal::default();
-        let (promises_sender, promises_checked) = watch::channel(false);
-        let shared = Arc::new(Shared {
-            proposer: Proposer::start(consensus.clone(), pool.clone(), state.clone(), &fatal),
-            reads: Reads::start(consensus.clone(), pool.clone(), applied.clone(), &fatal),
-            consensus,
-            state,
-            pool,
-            data_dir: Mutex::new(Some(data_dir)),
-            applied,
-            started: settings.clock.now(),
-            clock: settings.clock,
-            tick_interval: settings.tick_interval,
-            last_leader_contact_ms: AtomicU64::new(0),
-            stale_donor_checks: Default::default(),
-            last_restore: Default::default(),
-            undecided: Budget::new(MAX_UNDECIDED_TRANSACTIONS),
-            institution_rate: RateLimiter::new(INSTITUTION_RATE),
-            answers: Budget::new(MAX_ANSWER_BYTES),
-            journal_readers: AtomicU64::new(0),
-            activity: Activity::default(),
-            call_times: CallTimes::default(),
-            replayed: OnceLock::new(),
-            confirmed: Confirmations::open(&settings.data_dir),
-            snapshot_progress: SnapshotProgress::default(),
-            progress: Default::default(),
-            surveys: Default::default(),
-            scrub_status: Default::default(),
-            backfilled_bytes: Default::default(),
-            autopilot: Default::default(),
-            commit: settings.commit,
-            notary,
-            seals,
-            audit_findings: AtomicU64::new(0),
-            sessions: has_sessions.then(Sessions::default),
-            journal_reads: GroupQueues::new(1),
-            scans: GroupQueues::new(cores.div_ceil(2)),
-            stopping,
-            fatal: fatal.clone(),
-            promises_checked,
-            recheck_promises: Notify::new(),
-            overruled_peers: Mutex::default(),
-            admin_log: OnceLock::new(),
-            addresses: starting.addresses,
-        });
-
-        // A restored node must demand seals from its first client on.
-        restrictions::follow(&shared);
-        fatal.spawn_critical("the restrictions", restrictions::run(shared.clone()));
-        fatal.spawn_critical("the ticks", tick::run(shared.clone()));
-        fatal.spawn_critical("the progress", progress::run(shared.clone()));
-        fatal.spawn_critical("the replay", record_replay(shared.clone(), last_log_index));
-        fatal.spawn_critical("the autopilot", autopilot::run(shared.clone()));
-        fatal.spawn_critical("the backfill", backfill::run(shared.clone()));
-        fatal.spawn_critical("the notary", heads::run(shared.clone()));
-        fatal.spawn_critical("the scrubber", scrub::run(shared.clone(), settings.state.scrub_interval));
-        let keep_entries = settings.raft.keep_entries;
-        fatal.spawn_critical("the watchdog", watch_for_faults(shared.clone(), promises_sender, keep_entries));
-        let leadership = shared.consensus.clone().maintain_leadership(until_stop(shared.stopping.clone()));
-        fatal.spawn_critical("the succession", leadership);
-        Ok(Node { shared, stop, servers: Vec::new(), fatal })
     }
 
     /// This node's id.
@@ -342,9 +220,7 @@ impl Node {
     /// Binds the node to a cluster, durably. Fails if the node belongs to another cluster, or its data
     /// directory cannot be written.
     pub fn join(&self, cluster: [u8; 16]) -> Result<(), Fault> {
-        if let Some(data_dir) = self.shared.data_dir.lock().as_ref() {
-            data_dir.set_cluster(cluster)?;
-        }
+        self.shared.data_dir.with(|data_dir| data_dir.set_cluster(cluster)).transpose()?;
         self.shared.state.set_cluster(cluster);
         self.shared.pool.set_cluster(cluster);
         Ok(())
@@ -388,7 +264,7 @@ impl Node {
     /// Returns the fault when the node must stop.
     pub fn failed(&self) -> BoxFuture<'_, Fault> {
         Box::pin(async {
-            match self.fatal.reported().await {
+            match self.shared.fatal.reported().await {
                 // A task that meets damage ends at once, and its end may be reported before the damage is.
                 stopped @ Fault::Stopped { .. } => {
                     self.shared.state.fault().borrow().clone().unwrap_or(stopped)
@@ -411,7 +287,7 @@ impl Node {
         if let Err(why) = self.shared.consensus.transfer_leadership(None, TRANSFER_TIMEOUT).await {
             tracing::info!(why, "leadership was not handed over");
         }
-        if let Some(admin_log) = self.shared.admin_log.get() {
+        if let Some(admin_log) = &self.shared.admin_log {
             admin_log.record(&format!("node/{}", self.id()), "stop", "in good order");
         }
 
@@ -421,7 +297,9 @@ impl Node {
             self.servers.iter().for_each(Task::abort);
         }
 
-        trail::sign(&self.shared).await;
+        if let Some(admin_log) = &self.shared.admin_log {
+            trail::sign(admin_log.clone(), &self.shared.pool).await;
+        }
         self.shared.consensus.shutdown().await;
         let state = self.shared.state.clone();
         let checkpoint = host::blocking(move || {
@@ -432,7 +310,7 @@ impl Node {
         if let Err(fault) = checkpoint.await.unwrap_or_else(|error| Err(error.into())) {
             tracing::warn!(%fault, "no last checkpoint: the next start replays the log");
         }
-        self.shared.data_dir.lock().take();
+        self.shared.data_dir.release();
     }
 
     /// Stops the node at once, as if the process had died. Nothing is finished, and nothing more is written.
@@ -451,7 +329,7 @@ impl Node {
                 tracing::warn!(%error, "the state was not closed");
             }
             // The next start may be meant to repair other files, and needs an intact `VERSION` for that.
-            if let Some(Err(fault)) = self.shared.data_dir.lock().take().map(|data_dir| data_dir.repair()) {
+            if let Some(Err(fault)) = self.shared.data_dir.release().map(|data_dir| data_dir.repair()) {
                 tracing::warn!(%fault, "the data directory is not marked");
             }
         })
@@ -505,37 +383,4 @@ async fn open_data_dir(
         started: host::clock::now(),
     };
     Ok((data_dir, Arc::new(starting)))
-}
-
-/// Records the count of decisions once the log has been replayed after a start, so that they are not counted twice.
-async fn record_replay(shared: Arc<Shared>, last_log_index: u64) {
-    let mut applied = shared.applied.clone();
-    if applied.wait_for(|applied| *applied >= last_log_index).await.is_ok() {
-        shared.replayed.get_or_init(|| shared.state.decisions());
-    }
-}
-
-/// Reports a fault when consensus has stopped, the state is damaged, or this node differs from the others. The
-/// comparison of clocks and log compaction run in the same task.
-async fn watch_for_faults(shared: Arc<Shared>, promises_checked: watch::Sender<bool>, keep_entries: u64) {
-    let mut state = shared.state.fault();
-    let damaged = async {
-        match state.wait_for(Option::is_some).await {
-            Ok(fault) => fault.clone(),
-            Err(_) => None,
-        }
-    };
-    let fault = tokio::select! {
-        biased;
-        () = until_stop(shared.stopping.clone()) => return,
-        fault = shared.consensus.overruled() => Some(fault),
-        fault = shared.consensus.failed() => Some(fault),
-        fault = promise_check::run(shared.clone(), promises_checked) => Some(fault),
-        fault = divergence::run(shared.clone()) => Some(fault),
-        fault = damaged => fault,
-        never = shared.consensus.monitor_clocks() => match never {},
-        never = shared.consensus.compact_log(keep_entries) => match never {},
-        never = promise_check::record_removal(shared.clone()) => match never {},
-    };
-    shared.fatal.report(fault.unwrap_or_else(|| Fault::Stopped { reason: "the state is gone".into() }));
 }

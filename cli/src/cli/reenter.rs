@@ -7,13 +7,13 @@ use crate::cli_error::{CliError, Exit};
 use crate::person_key::read_key;
 use crate::remote::connect::{Nodes, connect};
 use crate::show::{self, Output};
-use checks::{FirstFile, check_age, check_flags, check_kept_bills, check_key, check_whole, never_restored, reported_too_early};
+use checks::{
+    FirstFile, check_age, check_flags, check_kept_bills, check_key, check_whole, never_restored,
+    reported_too_early,
+};
 use client::trust::Purpose;
 use client::{Caller, Client, NotDone, Reason, Yuan};
-use gateway::reentry::{
-    Difference, Doubt, Hold, Interruption, Report, TillRow, last_restore,
-    reenter,
-};
+use gateway::reentry::{Difference, Doubt, Hold, Interruption, Report, TillRow, last_restore, reenter};
 use gateway::{IdentityDocument, KeyStatus, OddNumbers, PersonKey, check, ids};
 use ledger::Stamp;
 use serde_json::json;
@@ -122,7 +122,8 @@ pub async fn run(args: ReenterArgs) -> Result<Exit, CliError> {
 /// Tells the gateways that they need not wait for a hospital's file.
 async fn note_file(client: &Client, institution: &str) -> Result<(), CliError> {
     let province = client.institution(institution).await?.value.area.chars().take(2).collect::<String>();
-    let outcome = client.acting_as(Caller::institution(institution)).report_caught_up(province).send().await?;
+    let outcome =
+        client.acting_as(Caller::institution(institution)).report_caught_up(province).send().await?;
     match outcome.done() {
         Ok(_) => Ok(()),
         Err(NotDone::Refused(refused)) if refused.reason == Reason::CallerNotYours => {

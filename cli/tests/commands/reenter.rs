@@ -367,7 +367,7 @@ async fn a_message_from_before_ledger_time_was_set_back_is_entered() {
 
     // Two days ahead, the ledger forgets the request ids of an hour ago, and refuses older ones from then on.
     set(&new.clock, now + 48 * HOUR_MS);
-    let forgotten_until = || new.node.state().reader().expect("a ledger").past.forgotten_until_ms;
+    let forgotten_until = || new.node.state().offline_reader().expect("a ledger").past.forgotten_until_ms;
     wait_until("the ids are forgotten", async || forgotten_until() >= now - HOUR_MS).await;
     new.clock.set_offset_ms(0);
     let back = new.national().set_time_back().send().await.expect("allowed");
@@ -600,7 +600,7 @@ async fn a_restore_during_a_run_sends_nobody_to_the_patient() {
 
     // The run stands still from its first payment until the next cluster is there.
     let mut run = pin!(reentry::reenter(&client, rows.clone(), None, false));
-    let has_paid = || second.node.state().reader().expect("a ledger").payments.len() > 1;
+    let has_paid = || second.node.state().offline_reader().expect("a ledger").payments.len() > 1;
     poll_fn(|context| {
         if has_paid() {
             return Poll::Ready(());

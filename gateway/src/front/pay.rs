@@ -2,8 +2,8 @@
 
 use super::donors::DonorCheck;
 use super::key_check::aid_needs_key;
-use super::rule_check::needs_newer_rules;
 use super::read_timeout::LEDGER_TIMEOUT;
+use super::rule_check::needs_newer_rules;
 use super::unaided::AidStatus;
 use super::{Exchange, Front, retry_in_background, sums};
 use crate::answer::Answer;
@@ -95,7 +95,9 @@ impl Front {
         cache_keys.iter().for_each(|key| self.unaided.record(*key, AidStatus::PossiblyAided));
         let id = ledger.request(&request.infno, &request.msgid);
         let paid = match &patient {
-            Some(_) if self.rule_check.is_too_old() => aid_paid_before(ledger, &share, needs_newer_rules()).await,
+            Some(_) if self.rule_check.is_too_old() => {
+                aid_paid_before(ledger, &share, needs_newer_rules()).await
+            }
             Some(patient) => aid_of_patient(ledger, request, id, patient, &mut share).await,
             None if has_foreign_key => aid_paid_before(ledger, &share, aid_needs_key()).await,
             None => aid_paid_before(ledger, &share, unknown_patient(&info)).await,

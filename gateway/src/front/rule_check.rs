@@ -27,7 +27,9 @@ impl RuleCheck {
     pub async fn refresh(&self, client: &Client) {
         let Ok(is_too_old) = has_old_rules(client).await else { return };
         if !self.0.swap(is_too_old, Ordering::Relaxed) && is_too_old {
-            tracing::error!("bills pass without aid until the national operator has run `gongji upgrade finalize`");
+            tracing::error!(
+                "bills pass without aid until the national operator has run `gongji upgrade finalize`"
+            );
         }
     }
 }

@@ -20,8 +20,8 @@ use crate::ledger::{BillRecord, LedgerClient};
 use crate::message::{MoneyTransaction, Request, base_infno};
 use crate::payment::{Parts, has_confirmed_cancellation, is_outstanding};
 use crate::settings::Settings;
-use client::v1::{CancellationStep as Step, Payment};
 use client::Reason;
+use client::v1::{CancellationStep as Step, Payment};
 use std::collections::HashSet;
 
 /// The settings about cancellations.
@@ -89,7 +89,9 @@ pub(super) fn ledger_unreachable() -> GatewayError {
 
 /// The refusal of a cancellation whose payment a restored ledger may have lost.
 pub(super) fn payment_lost() -> GatewayError {
-    GatewayError::refused("共济账本恢复后尚未补记该结算，不能确定其共济支付，本次未办理。请联系经办机构，并提交本机构的收费记录")
+    GatewayError::refused(
+        "共济账本恢复后尚未补记该结算，不能确定其共济支付，本次未办理。请联系经办机构，并提交本机构的收费记录",
+    )
 }
 
 impl Front {
@@ -416,7 +418,10 @@ async fn return_late_aid(
 ) -> Result<(), GatewayError> {
     let Some(payment) = paid(ledger.find(&bill).await?, &bill).filter(is_outstanding) else { return Ok(()) };
     // One step, so that no copy is left without an answer if the gateway stops.
-    TrackedCancellation::new(&ledger, &payment, &request.msgid).answered(&info).record(Step::Confirmed).await?;
+    TrackedCancellation::new(&ledger, &payment, &request.msgid)
+        .answered(&info)
+        .record(Step::Confirmed)
+        .await?;
     report(Incident::AidAstray, &request, "aid has gone back that the hospital saw as cash", None);
     Ok(())
 }

@@ -19,9 +19,6 @@ use tracing_subscriber::util::SubscriberInitExt;
 
 pub use tracing_subscriber::filter::{LevelFilter, Targets};
 
-/// The published name of this module in log lines and in `log.level`.
-const LOG_TARGET: &str = "program::log";
-
 /// The capacity of the queue of lines. Further lines are lost.
 const MAX_QUEUED_BYTES: usize = 1 << 20;
 /// The longest time between two checks for repeated warnings that must be reported.
@@ -135,9 +132,9 @@ pub fn log_panic(panic: &PanicHookInfo<'_>) {
     let backtrace = Backtrace::capture();
     match backtrace.status() {
         BacktraceStatus::Captured => {
-            tracing::error!(target: LOG_TARGET, "thread '{thread}' {panic}\n{backtrace}")
+            tracing::error!("thread '{thread}' {panic}\n{backtrace}")
         }
-        _ => tracing::error!(target: LOG_TARGET, "thread '{thread}' {panic}"),
+        _ => tracing::error!("thread '{thread}' {panic}"),
     }
 }
 
@@ -213,7 +210,7 @@ impl Log {
         let lost = std::mem::take(&mut queue.lost);
         drop(queue);
         if lost > 0 {
-            tracing::warn!(target: LOG_TARGET, lines = lost, "log lines were lost: stderr did not accept them");
+            tracing::warn!(lines = lost, "log lines were lost: stderr did not accept them");
         }
     }
 

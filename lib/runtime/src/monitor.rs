@@ -12,9 +12,6 @@ use tokio::sync::Mutex;
 use tokio::time::Instant;
 use tonic::codegen::http::StatusCode;
 
-/// The published name of this module in log lines and in `log.level`.
-const LOG_TARGET: &str = "program::monitor";
-
 /// The timeout of a check. A client fails over from a silent node in half of it.
 pub const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
 /// The time for which a result is cached, so that many requests cause one check.
@@ -125,8 +122,8 @@ impl Probe {
             .unwrap_or_else(|_| Err("no answer in time".into()));
         let was_up = last.is_none_or(|previous| previous.is_up);
         match (&result, was_up) {
-            (Err(why), true) => tracing::warn!(target: LOG_TARGET, %why, "the {} does not answer", self.name),
-            (Ok(()), false) => tracing::info!(target: LOG_TARGET, "the {} answers again", self.name),
+            (Err(why), true) => tracing::warn!(%why, "the {} does not answer", self.name),
+            (Ok(()), false) => tracing::info!("the {} answers again", self.name),
             _ => {}
         }
         *last = Some(ProbeResult { at: Instant::now(), is_up: result.is_ok() });

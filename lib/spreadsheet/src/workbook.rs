@@ -95,7 +95,8 @@ impl Workbook {
         let csv = match &mut *self.sheets.borrow_mut() {
             Sheets::Xlsx(xlsx) => {
                 let merges = xlsx.merge_cells_by_sheet_name(name).map_err(|_| damaged())?;
-                let formulas = formulas_without_result(xlsx, name, self.is_uncalculated).map_err(|_| damaged())?;
+                let formulas =
+                    formulas_without_result(xlsx, name, self.is_uncalculated).map_err(|_| damaged())?;
                 sheet_csv(streamed_cells(xlsx, name, formulas)?, merges, MAX_BYTES)
             }
             sheets => {
@@ -117,8 +118,10 @@ fn streamed_cells<'a>(
     uncalculated: HashSet<(u32, u32)>,
 ) -> Result<impl Iterator<Item = Result<TextCell, String>> + use<'a>, String> {
     let mut reader = xlsx.worksheet_cells_reader(name).map_err(|_| damaged())?;
-    let codes = reader.styles().iter().map(|style| style.number_format.as_ref().map(|format| &format.format_code));
-    let formats: Vec<NumberFormat> = codes.map(|code| code.map(|code| NumberFormat::from_code(code)).unwrap_or_default()).collect();
+    let codes =
+        reader.styles().iter().map(|style| style.number_format.as_ref().map(|format| &format.format_code));
+    let formats: Vec<NumberFormat> =
+        codes.map(|code| code.map(|code| NumberFormat::from_code(code)).unwrap_or_default()).collect();
     let mut has_ended = false;
     let cells = std::iter::from_fn(move || {
         let next = if has_ended { None } else { reader.next_cell_with_style_id().transpose() };
@@ -168,9 +171,9 @@ fn loaded_cells(
         let (above, left) = start.unwrap_or_default();
         TextCell { row: above + row as u32, column: left + column as u32, text } // a sheet has a million rows
     };
-    let results = values
-        .used_cells()
-        .map(|(row, column, cell)| cell_at(values.start(), row, column, display_cell(cell, NumberFormat::Plain)));
+    let results = values.used_cells().map(|(row, column, cell)| {
+        cell_at(values.start(), row, column, display_cell(cell, NumberFormat::Plain))
+    });
     let uncalculated = formulas
         .used_cells()
         .map(|(row, column, _)| cell_at(formulas.start(), row, column, UNCALCULATED.into()))

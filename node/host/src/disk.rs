@@ -10,9 +10,6 @@ use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::Path;
 use std::time::Duration;
 
-/// The published name of this module in log lines and in `log.level`.
-const LOG_TARGET: &str = "platform::disk";
-
 /// Called when data is durable, or when syncing it has failed.
 pub type SyncCallback = Box<dyn FnOnce(io::Result<()>) + Send + Sync>;
 
@@ -70,7 +67,7 @@ pub fn discard_if_unreadable(file: &File, path: &Path, offset: u64) -> io::Resul
     let start = offset - offset % block_bytes;
     match read(path, start..start + block_bytes, || file.read_at(&mut vec![0; block_bytes as usize], start)) {
         Err(error) if is_unreadable(&error) => {
-            tracing::warn!(target: LOG_TARGET, path = %path.display(), start, block_bytes, "an unreadable block is discarded");
+            tracing::warn!(path = %path.display(), start, block_bytes, "an unreadable block is discarded");
             Ok(fallocate(file, FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE, start, block_bytes)?)
         }
         read => read.map(drop),

@@ -5,9 +5,6 @@ use crate::fault::Fault;
 use std::future::Future;
 use tokio::sync::watch;
 
-/// The published name of this module in log lines and in `log.level`.
-const LOG_TARGET: &str = "platform::fatal";
-
 /// Collects faults that must stop the node. Only the first one is kept.
 #[derive(Clone, Default)]
 pub struct FatalSignal {
@@ -26,7 +23,7 @@ impl FatalSignal {
         });
         // Logged after the signal, so that the node stops even if it cannot write its log.
         if is_first {
-            tracing::error!(target: LOG_TARGET, %fault, "this node stops");
+            tracing::error!(%fault, "this node stops");
         }
     }
 

@@ -6,9 +6,6 @@ use std::io;
 use std::sync::mpsc::{Receiver, SyncSender, TrySendError, channel, sync_channel};
 use std::thread;
 
-/// The published name of this module in log lines and in `log.level`.
-const LOG_TARGET: &str = "platform::thread";
-
 /// The nice value of the lowest priority.
 const LOWEST_PRIORITY: i32 = 19;
 
@@ -92,6 +89,6 @@ pub fn lower_priority() {
         && let Err(error) =
             rustix::process::setpriority_process(Some(rustix::thread::gettid()), LOWEST_PRIORITY)
     {
-        tracing::info!(target: LOG_TARGET, %error, "a thread keeps its priority");
+        tracing::info!(%error, "a thread keeps its priority");
     }
 }

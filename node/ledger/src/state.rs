@@ -91,8 +91,8 @@ pub(crate) use revision::BillAid;
 pub use revision::{Issuer, Recoveries, RevisionRecord};
 pub(crate) use scheme::add_version;
 pub use scheme::{
-    Activation, AreaRecord, CalendarRecord, CatchUp, DirectSweep, InstitutionRecord, LedgerRecord, Lineage, Moment,
-    PastRecord, ProvinceRecord, TariffRecord,
+    Activation, AreaRecord, CalendarRecord, CatchUp, DirectSweep, InstitutionRecord, LedgerRecord, Lineage,
+    Moment, PastRecord, ProvinceRecord, TariffRecord,
 };
 pub use submission::{SenderKeyRecord, SenderLink, SubmissionRecord};
 pub use suspension::Suspension;

@@ -64,7 +64,9 @@ fn an_institution_catches_up_until_its_own_file_is_entered() {
 
     // The restore may have lost the registration of one that comes while its province is catching up.
     let restore = restore(&mut stage);
-    let register = |code| format!("register-institution institution={code} kind=hospital area=zhengzhou wallet-open=yes");
+    let register = |code| {
+        format!("register-institution institution={code} kind=hospital area=zhengzhou wallet-open=yes")
+    };
     run(&mut stage, &[&register("H41010000008"), report, &register("H41010000009")]);
     assert_eq!(["H41010000008", "H41010000009"].map(|code| is_held(&stage, restore, code)), [true, false]);
 }
@@ -140,8 +142,8 @@ fn a_second_restore_does_not_hide_a_loss_that_a_province_has_not_entered() {
         let kept = std::mem::replace(&mut stage.index, stage.now.0 * MAX_ENTRIES_PER_MS);
         let restore = LastRestore::new(&stage.state, stage.now, kept, stage.index);
         let losses = restore.provinces_catching_up(&stage.state).into_iter();
-        let losses =
-            losses.map(|province| (province.code(), restore.unfinished_loss(&stage.state, &[province], None)));
+        let losses = losses
+            .map(|province| (province.code(), restore.unfinished_loss(&stage.state, &[province], None)));
         (restore.lost_after, losses.collect::<std::collections::BTreeMap<_, _>>())
     };
     let (first, losses) = pay_and_restore(&["tick"]);

@@ -18,8 +18,8 @@ pub use verify::page as verify_page;
 
 use crate::health::fitness;
 use crate::listener::{self, Connection, ConnectionInfo, LimitedRoutes, Sessions};
+use crate::service::shared::{Shared, until_stop};
 use crate::service::{metrics, rest};
-use crate::shared::{Shared, until_stop};
 use crate::trust::identity::Identity;
 use axum::extract::Request;
 use axum::middleware;
@@ -91,7 +91,7 @@ pub(crate) async fn serve(
 
 /// The page that checks receipts. It has a stricter policy of its own, and its scripts are inside.
 async fn receipt_page(shared: &Arc<Shared>) -> Response {
-    let Some(witnesses) = shared.witnesses().await else {
+    let Some(witnesses) = shared.tasks.heads.witnesses().await else {
         let message = "this node does not know the keys of all nodes yet: try again in a minute\n";
         return (StatusCode::SERVICE_UNAVAILABLE, message).into_response();
     };
@@ -104,7 +104,8 @@ async fn readiness(shared: &Shared) -> (StatusCode, String) {
     if shared.is_ready().await {
         return (StatusCode::OK, "ready\n".into());
     }
-    let reason = fitness::reason(shared.fitness()).unwrap_or("no leader, or this node is behind");
+    let reason =
+        fitness::reason(shared.tasks.health.fitness()).unwrap_or("no leader, or this node is behind");
     (StatusCode::SERVICE_UNAVAILABLE, format!("{reason}\n"))
 }
 

@@ -8,6 +8,7 @@ use ledger::state::PaymentRecord;
 use ledger::{Province, Stamp, Sum};
 use parking_lot::Mutex;
 use state::State;
+use state::miss::Attempt;
 use std::collections::BTreeMap;
 
 /// The number of seconds that are shown.
@@ -68,9 +69,9 @@ impl Second {
 
 impl Counters {
     /// Counts the payments since the last call, and forgets those before the second `oldest`.
-    fn catch_up(&mut self, state: &State, oldest: u64) -> Result<(), Fault> {
+    fn catch_up(&mut self, state: &State, attempt: Attempt, oldest: u64) -> Result<(), Fault> {
         loop {
-            let reader = state.reader()?;
+            let reader = state.reader(attempt)?;
             let old = reader.payments.partition_point(|payment| payment.at.0 / 1_000 < oldest);
             let known = self.payments.max(old);
             self.payments = known;
@@ -89,11 +90,16 @@ impl Counters {
 
 impl Activity {
     /// The payments of the last seconds that were complete at this moment.
-    pub(crate) fn recent(&self, state: &State, now: Stamp) -> Result<RecentPayments, Fault> {
+    pub(crate) fn recent(
+        &self,
+        state: &State,
+        attempt: Attempt,
+        now: Stamp,
+    ) -> Result<RecentPayments, Fault> {
         let until = now.0 / 1_000;
         let from = until.saturating_sub(ACTIVITY_SECONDS);
         let mut counters = self.0.lock();
-        counters.catch_up(state, from)?;
+        counters.catch_up(state, attempt, from)?;
         let seconds = &counters.seconds;
         let by_second = (from..until).map(|second| seconds.get(&second).map_or(0, |second| second.payments));
         let mut provinces = BTreeMap::new();

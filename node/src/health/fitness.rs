@@ -103,8 +103,6 @@ pub(crate) struct Progress {
     pub is_read_index_pending: AtomicBool,
     /// The last read index that the leader has sent.
     pub committed: AtomicU64,
-    /// The verdicts of the other nodes.
-    pub peer_verdicts: PeerVerdicts,
 }
 
 /// The facts that decide the verdict at once, without a stall.

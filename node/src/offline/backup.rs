@@ -411,11 +411,11 @@ fn bootstrap(
     let node = founder.node;
     let cluster = restores::restored_cluster_id(time, last.index);
     let ledger_time = state.applied().time;
-    let complete_until = last_clock.unwrap_or(state.reader()?.stamp).min(ledger_time);
+    let complete_until = last_clock.unwrap_or(state.offline_reader()?.stamp).min(ledger_time);
     let log = LogId { term: last.term + 1, node, index: time.0 * MAX_ENTRIES_PER_MS };
 
     let member = Member { instance: data_dir.instance, ..founder.member.clone() };
-    let restrictions = state.reader()?.restrictions.get(()).cloned().unwrap_or_default();
+    let restrictions = state.offline_reader()?.restrictions.get(()).cloned().unwrap_or_default();
     if restrictions.removed_nodes.contains(&node) {
         let what = format!("node {node} was removed from the old cluster");
         return Err(Fault::config(what, "--node with an id that no node has had"));

@@ -7,3 +7,5 @@
 pub mod audit;
 pub mod backup;
 pub mod data_dir;
+pub(crate) mod held_dir;
+pub(crate) mod own_restore;

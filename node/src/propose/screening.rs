@@ -8,7 +8,7 @@ use crate::raft::types::panicked_version;
 use host::fault::Fault;
 use ledger::{Stamp, Transaction};
 use state::State;
-use state::miss::retry_blocking;
+use state::miss::{Attempt, retry_blocking};
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
@@ -46,7 +46,9 @@ impl Screening {
         let transactions = transactions.to_vec();
         host::blocking(move || {
             let mut panics = BTreeSet::new();
-            while let Some(position) = retry_blocking(|| next_panic(&state, now, &transactions, &panics))? {
+            while let Some(position) =
+                retry_blocking(|attempt| next_panic(&state, attempt, now, &transactions, &panics))?
+            {
                 let call = transactions[position].call.name();
                 tracing::error!(call, "a transaction meets a bug in this version, and is not proposed");
                 panics.insert(position);
@@ -60,12 +62,13 @@ impl Screening {
 /// Each transaction sees the changes of those before it. After a panic, half of one may be left, so the dry run ends.
 fn next_panic(
     state: &State,
+    attempt: Attempt,
     now: Stamp,
     transactions: &[Transaction],
     known: &BTreeSet<usize>,
 ) -> Result<Option<usize>, Fault> {
     let mut reached = 0;
-    let (_, finished) = state.dry_run(now, |entry| {
+    let (_, finished) = state.dry_run(attempt, now, |entry| {
         for position in (0..transactions.len()).filter(|position| !known.contains(position)) {
             reached = position;
             entry.decide(&transactions[position]);

@@ -5,12 +5,15 @@
 //! Released programs cannot be changed. So during an upgrade, even a refused request would stop all older
 //! nodes.
 
+use crate::peers::{Peers, StatusDetail};
 use crate::raft::NodeId;
-use crate::shared::{NEWEST_DIGEST, Shared, StatusDetail};
+use crate::service::shared::Shared;
 use ::ledger::rules::ActivateRules;
 use ::ledger::{Answer, Call, Outcome, Position, Transaction};
 use proto::v1::Reason;
-use std::sync::Arc;
+use state::State;
+use state::miss::retry;
+use std::future::ready;
 use wire::BadField;
 
 /// The reason for which a request stays out of the log.
@@ -28,69 +31,95 @@ struct KnownLevel {
     node: NodeId,
 }
 
-impl Shared {
-    /// Returns for each transaction why it must stay out of the log, if it must. The list is empty if no
-    /// transaction activates rules.
-    pub(super) async fn screen_activations(
-        self: &Arc<Self>,
-        transactions: &[Transaction],
-    ) -> Result<Vec<Option<ActivationRefusal>>, Reason> {
-        let level_of = |transaction: &Transaction| match transaction.call {
-            Call::ActivateRules(ActivateRules { level }) => level,
-            _ => 0,
-        };
-        if transactions.iter().all(|transaction| level_of(transaction) == 0) {
-            return Ok(Vec::new());
-        }
-
-        self.wait_until_fresh(None).await.map_err(|_| Reason::NoLeader)?;
-        let active_level = self.state.rule_level();
-        let now = self.consensus.now().await;
-        let mut lowest = None;
-        let mut refusals = Vec::with_capacity(transactions.len());
-        for transaction in transactions {
-            let level = level_of(transaction);
-            // Every running node knows the active level. An unknown level was refused by `check_rule_level`.
-            if level <= active_level || level > ledger::level::LATEST {
-                refusals.push(None);
-                continue;
-            }
-            let outcome = self.state.forecast(now, transaction).ok().flatten().ok_or(Reason::NodeUnwell)?;
-            if matches!(outcome, Outcome::Refused(..)) {
-                let answer = Answer::new(Position::default(), outcome);
-                refusals.push(Some(ActivationRefusal::Refused(Box::new(answer))));
-                continue;
-            }
-            if lowest.is_none() {
-                lowest = self.lowest_known_level().await;
-            }
-            match lowest {
-                Some(KnownLevel { level: known, node }) if known < u32::from(level) => {
-                    let message = format!(
-                        "is not known to node {node}, whose program knows levels up to {known}: upgrade it first"
-                    );
-                    let error = BadField::new("activate_rules.level", message);
-                    refusals.push(Some(ActivationRefusal::MemberTooOld(error)));
-                }
-                _ => refusals.push(None),
-            }
-        }
-        Ok(refusals)
+/// Returns for each transaction why it must stay out of the log, if it must. The list is empty if no
+/// transaction activates rules.
+pub(super) async fn screen_activations(
+    shared: &Shared,
+    transactions: &[Transaction],
+) -> Result<Vec<Option<ActivationRefusal>>, Reason> {
+    let level_of = |transaction: &Transaction| match transaction.call {
+        Call::ActivateRules(ActivateRules { level }) => level,
+        _ => 0,
+    };
+    if transactions.iter().all(|transaction| level_of(transaction) == 0) {
+        return Ok(Vec::new());
     }
 
-    /// The lowest level that another member knows, with that member. Unreachable members are left to
-    /// `gongji upgrade finalize`, which asks for `--without`.
-    async fn lowest_known_level(self: &Arc<Self>) -> Option<KnownLevel> {
-        let known = self.call_members(|shared, node, member| async move {
-            Some(
-                shared
-                    .fetch_status(node, &member, NEWEST_DIGEST, StatusDetail::Full)
-                    .await
-                    .ok()?
-                    .status?
-                    .known_rule_level,
-            )
-        });
-        known.await.into_iter().map(|(node, level)| KnownLevel { level, node }).min()
+    shared.wait_until_fresh(None).await.map_err(|_| Reason::NoLeader)?;
+    let active_level = shared.state.rule_level();
+    let now = shared.consensus.now().await;
+    let mut lowest = None;
+    let mut refusals = Vec::with_capacity(transactions.len());
+    for transaction in transactions {
+        let level = level_of(transaction);
+        // Every running node knows the active level. An unknown level was refused by `check_rule_level`.
+        if level <= active_level || level > ledger::level::LATEST {
+            refusals.push(None);
+            continue;
+        }
+        let outcome = retry(|attempt| ready(shared.state.forecast(attempt, now, transaction))).await;
+        let outcome = outcome.ok().flatten().ok_or(Reason::NodeUnwell)?;
+        if matches!(outcome, Outcome::Refused(..)) {
+            let answer = Answer::new(Position::default(), outcome);
+            refusals.push(Some(ActivationRefusal::Refused(Box::new(answer))));
+            continue;
+        }
+        if lowest.is_none() {
+            lowest = lowest_known_level(&shared.peers).await;
+        }
+        match lowest {
+            Some(KnownLevel { level: known, node }) if known < u32::from(level) => {
+                let message = format!(
+                    "is not known to node {node}, whose program knows levels up to {known}: upgrade it first"
+                );
+                let error = BadField::new("activate_rules.level", message);
+                refusals.push(Some(ActivationRefusal::MemberTooOld(error)));
+            }
+            _ => refusals.push(None),
+        }
     }
+    Ok(refusals)
+}
+
+/// The lowest level that another member knows, with that member. Unreachable members are left to
+/// `gongji upgrade finalize`, which asks for `--without`.
+async fn lowest_known_level(peers: &Peers) -> Option<KnownLevel> {
+    let statuses = peers.statuses(StatusDetail::Full).await.into_iter();
+    statuses
+        .filter_map(|(node, reply)| Some(KnownLevel { level: reply.status?.known_rule_level, node }))
+        .min()
+}
+
+/// True if this node has applied the activation of a rule level.
+pub(super) fn is_level_active(state: &State, level: u16) -> bool {
+    level == ::ledger::level::GENESIS || state.rule_level() >= level
+}
+
+/// Refuses transactions that a node with an older program could not read: see [`ActivateRules`].
+pub(super) fn check_rule_level(state: &State, call: &Call) -> Result<(), BadField> {
+    if let Call::ActivateRules(ActivateRules { level }) = call
+        && *level > ::ledger::level::LATEST
+    {
+        let known = ::ledger::level::LATEST;
+        let message = format!("is not known here: this program knows levels up to {known}");
+        return Err(BadField::new("activate_rules.level", message));
+    }
+    let level = call.level();
+    if is_level_active(state, level) {
+        return Ok(());
+    }
+    let field = match call {
+        Call::Suspend(_) => "suspend.file",
+        Call::LiftSuspension(_) => "lift_suspension.file",
+        Call::DisputeClearing(_) => "dispute_clearing.file",
+        _ => {
+            let message = format!("needs the rules of level {level}: finish the upgrade of all nodes first");
+            return Err(BadField::new("call", message));
+        }
+    };
+    let message = format!(
+        "is an official case number, which needs the rules of level {level}: finish the upgrade of all nodes \
+         first, or write it like 2026-3"
+    );
+    Err(BadField::new(field, message))
 }

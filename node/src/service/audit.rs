@@ -3,7 +3,7 @@
 
 use super::fault_status;
 use crate::offline::audit::{self, AuditError, AuditProgress};
-use crate::shared::Shared;
+use crate::service::shared::Shared;
 use proto::status;
 use proto::v1::{self as pb, Reason, audit_response::Kind};
 use std::sync::Arc;
@@ -45,7 +45,7 @@ pub(super) fn start(
     let shared = shared.clone();
     let stopping = shared.stopping.clone();
     tokio::spawn(async move {
-        let stop = crate::shared::until_stop(stopping.clone());
+        let stop = crate::service::shared::until_stop(stopping.clone());
         tokio::pin!(stop);
         let result = loop {
             tokio::select! {
@@ -68,7 +68,7 @@ pub(super) fn start(
 
         if let Ok(Ok(report)) = &result {
             let findings = report.findings.len() as u64 + report.more_findings;
-            shared.audit_findings.store(findings, Ordering::Relaxed);
+            shared.counters.audit_findings.store(findings, Ordering::Relaxed);
         }
         // The client may have gone.
         sender.send(final_response(result)).await.ok();

@@ -3,9 +3,10 @@
 //!
 //! The permissions for methods are in `crate::trust::identity`, and are checked before a call arrives here.
 
+use super::activation::is_level_active;
 use crate::health::admin_log::LookKind;
 use crate::listener::Origin;
-use crate::shared::Shared;
+use crate::service::shared::Shared;
 use crate::trust::identity::Identity;
 use ::ledger::state::{
     ApplicationNo, CaseNo, HoldNo, InstitutionRecord, OfferNo, Payee, PaymentNo, PersonNo, RecordNo,
@@ -15,7 +16,8 @@ use ::ledger::{Area, Caller, Institution, Person, Position, Province, Transactio
 use heck::ToSnakeCase;
 use proto::status;
 use proto::v1::Reason;
-use state::miss::{overlap, retry};
+use state::miss::{Attempt, overlap, retry};
+use std::future::ready;
 use tonic::{Request, Status};
 
 /// The metadata key for the person on whose behalf the platform asks.
@@ -66,7 +68,7 @@ impl Viewer {
     /// Buffers an entry for the audit trail that says whose records the viewer reads. The app needs none,
     /// because it shows persons only their own records.
     pub(super) fn note_look(&self, shared: &Shared, kind: LookKind, subject: &str) {
-        if let Some(log) = shared.admin_log.get()
+        if let Some(log) = &shared.admin_log
             && !self.identity.is_app()
         {
             log.note_access(&self.identity.with_serial(), kind, subject);
@@ -81,7 +83,7 @@ impl Viewer {
     /// Writes an access to the audit trail at once. The ledger must not be locked.
     pub(super) fn record_access(&self, shared: &Shared, subject: &str) {
         self.note_access(shared, subject);
-        if let Some(log) = shared.admin_log.get() {
+        if let Some(log) = &shared.admin_log {
             log.write_accesses();
         }
     }
@@ -190,18 +192,19 @@ fn area_of(state: &State, caller: &Caller) -> Option<[Area; 2]> {
 }
 
 /// The same, from the state of this node.
-fn registered_area(shared: &Shared, caller: &Caller) -> Option<[Area; 2]> {
-    area_of(&*shared.state.reader().ok()?, caller)
+fn registered_area(shared: &Shared, attempt: Attempt, caller: &Caller) -> Option<[Area; 2]> {
+    area_of(&*shared.state.reader(attempt).ok()?, caller)
 }
 
 /// Waits for the newest register if an agency does not stand for an institution. That may have been registered a
 /// moment ago, and this node may lag.
 async fn refresh_register(shared: &Shared, identity: &Identity, callers: &[Caller]) -> Result<(), Status> {
-    let may_be_stale = |caller: &Caller| {
+    let may_be_stale = |attempt, caller: &Caller| {
         matches!(caller, Caller::Institution(_))
-            && !identity.speaks_for(caller, || registered_area(shared, caller))
+            && !identity.speaks_for(caller, || registered_area(shared, attempt, caller))
     };
-    if identity.is_agency() && retry(|| async { overlap(callers, may_be_stale) }).await.contains(&true) {
+    let check = |attempt| ready(overlap(callers, |caller| may_be_stale(attempt, caller)));
+    if identity.is_agency() && retry(check).await.contains(&true) {
         shared.wait_until_fresh(None).await?;
     }
     Ok(())
@@ -225,16 +228,17 @@ pub(super) async fn authorize_transactions(
         shared.wait_until_fresh(None).await?;
     }
     // The state is only read if the register is needed.
-    let may_send = |transaction: &Transaction| {
-        let needs_system = needs_system_from(transaction).is_some_and(|level| shared.is_level_active(level));
-        let is_allowed =
-            identity.may_send(transaction, needs_system, || registered_area(shared, &transaction.caller));
-        if !is_allowed && let Some(log) = shared.admin_log.get() {
+    let may_send = |attempt, transaction: &Transaction| {
+        let needs_system =
+            needs_system_from(transaction).is_some_and(|level| is_level_active(&shared.state, level));
+        let is_allowed = identity
+            .may_send(transaction, needs_system, || registered_area(shared, attempt, &transaction.caller));
+        if !is_allowed && let Some(log) = &shared.admin_log {
             log.record_forbidden(&identity.with_serial(), &transaction.call.name().to_snake_case());
         }
         is_allowed
     };
-    Ok(retry(|| async { overlap(transactions, may_send) }).await)
+    Ok(retry(|attempt| ready(overlap(transactions, |transaction| may_send(attempt, transaction)))).await)
 }
 
 /// Refuses a transaction that the sender may not send.
@@ -256,7 +260,8 @@ pub(super) async fn authorize_results(
     caller: &Caller,
 ) -> Result<(), Status> {
     refresh_register(shared, identity, &[*caller]).await?;
-    if retry(|| async { identity.speaks_for(caller, || registered_area(shared, caller)) }).await {
+    if retry(|attempt| ready(identity.speaks_for(caller, || registered_area(shared, attempt, caller)))).await
+    {
         return Ok(());
     }
     Err(unauthorized_caller(identity))

@@ -5,7 +5,7 @@ use super::subscription::JournalReader;
 use super::{check_free_space, fault_status, task_status};
 use crate::health::last_backup::LastTime;
 use crate::listener::{Budget, Origin, Permit};
-use crate::shared::Shared;
+use crate::service::shared::Shared;
 use futures::stream::BoxStream;
 use host::clock::Clock;
 use parking_lot::Mutex;
@@ -38,8 +38,8 @@ pub(super) fn stream_backup(
     let permit = backups.try_acquire(origin.without_group(), 1);
     let permit = permit.ok_or_else(|| status::status(Reason::Overloaded, "other backups are being taken"))?;
     let owned = shared.clone();
-    long_answer::open(&shared.answers, origin, Kind::Backup, async move |sender| {
-        crate::tasks::restrictions::record_changes(&owned).await;
+    long_answer::open(&shared.limits.answers, origin, Kind::Backup, async move |sender| {
+        owned.tasks.restrictions.record_changes().await;
         send_backup(&owned, since, cluster, permit, &sender).await
     })
 }
@@ -120,7 +120,7 @@ pub(super) fn read_log(
     let digest = hex::encode(applied.digest);
     let first = pb::ReadLogResponse { until, digest, cluster, entries: Vec::new() };
     let reader = JournalReader::new(shared, origin);
-    long_answer::open(&shared.answers, origin, Kind::Backup, async move |sender| {
+    long_answer::open(&shared.limits.answers, origin, Kind::Backup, async move |sender| {
         sender.send(first).await?;
         let mut next = from.max(1);
         while next <= until {

@@ -8,11 +8,11 @@
 mod autopilot;
 mod members;
 
-use super::{Reply, fault_status};
+use super::{Reply, fault_status, node_status};
 use crate::health::process;
 use crate::listener::{Budget, Origin};
 use crate::read::Freshness;
-use crate::shared::Shared;
+use crate::service::shared::Shared;
 use crate::tasks::survey;
 use crate::trust::identity::{Identity, province_code};
 use futures::StreamExt;
@@ -79,8 +79,8 @@ impl ClusterService {
     }
 
     /// True if the ledger has begun, as far as this node has applied.
-    fn has_genesis(&self) -> Result<bool, Status> {
-        Ok(self.shared.reader()?.ledger.is_some())
+    async fn has_genesis(&self) -> Result<bool, Status> {
+        self.shared.read(|state| state.ledger.is_some()).await
     }
 
     /// Waits until there is a leader and this node has applied everything from it.
@@ -112,7 +112,7 @@ impl pb::cluster_server::Cluster for ClusterService {
             Some(policy) => wire::policy_from_proto("policy", policy)?,
             None => Policy::OCTOBER_2026,
         };
-        if self.has_genesis()? {
+        if self.has_genesis().await? {
             return Err(status::status(Reason::AlreadyFormed, "this node is part of a cluster already"));
         }
 
@@ -143,12 +143,12 @@ impl pb::cluster_server::Cluster for ClusterService {
 
     async fn status(&self, request: Request<pb::StatusRequest>) -> Reply<pb::StatusResponse> {
         if !request.get_ref().local {
-            return Ok(Response::new(self.shared.cluster_status().await));
+            return Ok(Response::new(node_status::of_cluster(&self.shared).await));
         }
-        let survey = self.shared.survey(survey::CLIENT_TIMEOUT).await;
-        let status = self.shared.node_status_at(&survey, request.get_ref().digest_index);
+        let survey = self.shared.tasks.surveyor.survey(survey::CLIENT_TIMEOUT).await;
+        let status = node_status::of_node_at(&self.shared, &survey, request.get_ref().digest_index);
         let digest_index = status.digest_index;
-        Ok(Response::new(self.shared.status_response(&survey, vec![status], digest_index)))
+        Ok(Response::new(node_status::response(&self.shared, &survey, vec![status], digest_index)))
     }
 
     async fn add_learner(&self, request: Request<pb::AddLearnerRequest>) -> Reply<pb::AddLearnerResponse> {
@@ -298,23 +298,11 @@ impl pb::cluster_server::Cluster for ClusterService {
             batch_max: crate::propose::BATCH_MAX as u32,
             message_bytes_max: super::MAX_API_MESSAGE_BYTES as u64,
             instance: self.shared.pool.instance().to_vec().into(),
-            ledger: self.shared.ledger_text().await,
+            ledger: self.shared.tasks.surveyor.ledger_text().await,
             applied_index: self.shared.state.applied().index(),
             time: Some(wire::stamp_to_proto(self.shared.consensus.time())),
             witness_key: key.unwrap_or_default(),
             names,
         }))
-    }
-}
-
-impl Shared {
-    /// Binds this node to a cluster, durably.
-    pub(crate) fn set_cluster(&self, cluster: [u8; 16]) -> Result<(), Status> {
-        let mut data_dir = self.data_dir.lock();
-        let data_dir = data_dir.as_mut().ok_or_else(|| status::status(Reason::NodeStopping, ""))?;
-        data_dir.set_cluster(cluster).map_err(fault_status)?;
-        self.state.set_cluster(cluster);
-        self.pool.set_cluster(cluster);
-        Ok(())
     }
 }

@@ -8,14 +8,14 @@ use super::fault_status;
 use super::redaction::{Bill, Disclosure, reveals_bill};
 use super::subscription::{self, StreamEncoder, transactions_of};
 use crate::listener::Origin;
-use crate::shared::Shared;
+use crate::service::shared::Shared;
 use ::ledger::query::feed::{self, Concerned, EventContext, FeedParty, PartyRole};
 use ::ledger::state::RelationNo;
 use ::ledger::{Answer, Caller, Event, Outcome, Position, Stamp, Transaction};
 use futures::stream::BoxStream;
 use prost::Message;
 use proto::v1::{self as pb, event::Kind};
-use state::miss::{overlap, retry_blocking};
+use state::miss::overlap;
 use state::{JournalPage, JournalRecord, State};
 use std::sync::Arc;
 use tonic::{Request, Status};
@@ -112,8 +112,8 @@ pub(super) fn map_decisions<T>(
     let originals: Vec<_> = decisions.filter(|decision| !decision.answer.repeated).collect();
     let mut converted = Vec::with_capacity(originals.len());
     for step in originals.chunks(TRANSACTIONS_PER_LOCK) {
-        let read = || state.reader().map(|reader| overlap(step, |decision| convert(&reader, decision)));
-        converted.extend(retry_blocking(read).map_err(fault_status)?);
+        let read = state.read_blocking(|reader| overlap(step, |decision| convert(reader, decision)));
+        converted.extend(read.map_err(fault_status)?);
     }
     converted.into_iter().collect()
 }

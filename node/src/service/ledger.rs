@@ -3,7 +3,7 @@
 use super::Reply;
 use super::authorization::{Viewer, authorize_results};
 use super::submit::Submitter;
-use crate::shared::Shared;
+use crate::service::shared::Shared;
 use crate::trust::identity::Identity;
 use futures::StreamExt;
 use futures::stream::BoxStream;
@@ -53,7 +53,7 @@ impl ledger_server::Ledger for LedgerService {
         let submitter = Submitter::of(&self.shared, &request)?;
         // Clients keep their streams open for ever. When the node stops or was removed, it takes no more
         // messages, and the clients move on to another node.
-        let stop = crate::shared::until_closed(self.shared.clone());
+        let stop = crate::service::shared::until_closed(self.shared.clone());
         let replies = request.into_inner().take_until(stop).map(move |message| {
             let submitter = submitter.clone();
             async move {

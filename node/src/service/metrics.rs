@@ -8,7 +8,7 @@ use crate::health::last_survey::Survey;
 use crate::health::start_progress::{PHASE_NAMES, Phase, StartProgress};
 use crate::raft::consensus::Role;
 use crate::raft::transport::ConnectionPool;
-use crate::shared::Shared;
+use crate::service::shared::Shared;
 use crate::tasks::survey;
 use crate::trust::identity::province_code;
 use ledger::Refusal;
@@ -81,9 +81,10 @@ impl Metrics {
 
 /// All metrics of a node.
 pub(crate) async fn render(shared: &Arc<Shared>) -> String {
-    let (is_ready, survey) = tokio::join!(shared.is_ready(), shared.survey(survey::CLIENT_TIMEOUT));
+    let (is_ready, survey) =
+        tokio::join!(shared.is_ready(), shared.tasks.surveyor.survey(survey::CLIENT_TIMEOUT));
     let mut metrics = Metrics::of_node(&shared.pool, is_ready);
-    add_fitness(&mut metrics, shared.fitness());
+    add_fitness(&mut metrics, shared.tasks.health.fitness());
     add_consensus(&mut metrics, shared);
     add_autopilot(&mut metrics, shared);
     add_work(&mut metrics, shared);
@@ -132,7 +133,7 @@ fn add_consensus(metrics: &mut Metrics, shared: &Shared) {
     let log = log.map(|(at, index)| (at.to_owned(), index)).to_vec();
     metrics.gauges("log_index", "The last entry in the log, and the last applied one", "at", log);
     if !status.voters.is_empty() {
-        let spare = shared.margin(&status).spare.into();
+        let spare = shared.tasks.health.margin(&status).spare.into();
         metrics.gauge("quorum_spare", "Voters that may still fail, as this node sees them", spare);
     }
     if is_leader {
@@ -154,7 +155,7 @@ fn add_consensus(metrics: &mut Metrics, shared: &Shared) {
 fn add_autopilot(metrics: &mut Metrics, shared: &Shared) {
     let is_on = AutopilotSettings::of(&shared.consensus.status().members).is_some();
     metrics.gauge("autopilot_enabled", "1 while the autopilot of the cluster is on", is_on.into());
-    let done = shared.autopilot.lock().done;
+    let done = shared.tasks.autopilot.status.lock().done;
     let actions =
         [("replace", done.replacements), ("finish", done.finished_changes), ("hand_over", done.hand_overs)];
     let actions = actions.map(|(action, count)| (action.to_owned(), count)).to_vec();
@@ -186,13 +187,17 @@ fn add_work(metrics: &mut Metrics, shared: &Shared) {
     let help = "The time that a query, a dry run or an entry waited for the ledger's lock";
     metrics.0.register("lock_wait_duration_seconds", help, reads.lock_waits);
     let help = "The time until a call was answered, or until the answers to a stream began";
-    metrics.0.register("rpc_duration_seconds", help, shared.call_times.family());
+    metrics.0.register("rpc_duration_seconds", help, shared.counters.call_times.family());
     let help = "Answers that a patient has no donors, given while the node had no leader";
-    metrics.0.register("stale_donor_checks", help, ConstCounter::new(shared.stale_donor_checks.lock().total));
+    metrics.0.register(
+        "stale_donor_checks",
+        help,
+        ConstCounter::new(shared.counters.stale_donor_checks.lock().total),
+    );
 
     // Entries that are applied again after a crash were counted before it.
     let total = shared.state.decisions();
-    let replayed = shared.replayed.get().unwrap_or(&total);
+    let replayed = shared.counters.replayed.get().unwrap_or(&total);
     let refused = total
         .refused
         .iter()
@@ -210,7 +215,7 @@ fn add_work(metrics: &mut Metrics, shared: &Shared) {
 
     let waiting = shared.proposer.waiting_bytes() as f64;
     metrics.gauge("proposals_waiting_bytes", "Transactions that wait to be proposed or decided", waiting);
-    metrics.gauge("watches", "Open watches", shared.journal_readers.load(Ordering::Relaxed) as f64);
+    metrics.gauge("watches", "Open watches", shared.counters.journal_readers.load(Ordering::Relaxed) as f64);
 }
 
 fn add_state(metrics: &mut Metrics, shared: &Shared, survey: &Survey) {
@@ -238,7 +243,7 @@ fn add_state(metrics: &mut Metrics, shared: &Shared, survey: &Survey) {
 }
 
 fn add_scrubbing(metrics: &mut Metrics, shared: &Shared) {
-    let scrubbing = shared.scrub_status.lock().clone();
+    let scrubbing = shared.tasks.scrub.status.lock().clone();
     let help = "The part of the node's files that was checked for damage in this round";
     metrics.gauge("scrub_progress_ratio", help, f64::from(scrubbing.percent()) / 100.0);
     let at = scrubbing.finished.map_or(0, |at| at.0 / 1_000) as f64;
@@ -262,12 +267,12 @@ fn add_scrubbing(metrics: &mut Metrics, shared: &Shared) {
 fn add_backfill(metrics: &mut Metrics, shared: &Shared) {
     let gaps = shared.state.wanted_journal_gaps().len() as f64;
     metrics.gauge("journal_gaps", "Ranges of entries that the journal lacks, and is set to keep", gaps);
-    let bytes = ConstCounter::new(shared.backfilled_bytes.load(Ordering::Relaxed));
+    let bytes = ConstCounter::new(shared.tasks.backfill.received_bytes.load(Ordering::Relaxed));
     metrics.0.register("journal_backfill_bytes", "Bytes that other nodes have sent for these gaps", bytes);
 }
 
 fn add_upkeep(metrics: &mut Metrics, shared: &Shared, survey: &Survey) {
-    let common = shared.cluster_warnings();
+    let common = shared.tasks.warnings.of_cluster();
     let kinds = (1..).map_while(|number| Warning::try_from(number).ok());
     let warnings = kinds.map(|kind| {
         let about = kind.as_str_name().trim_start_matches("WARNING_").to_lowercase();
@@ -294,6 +299,6 @@ fn add_upkeep(metrics: &mut Metrics, shared: &Shared, survey: &Survey) {
     let catching_up = survey.catching_up.iter().map(|province| (province.to_string(), 1));
     let help = "1 for each province that is catching up after a restore";
     metrics.gauges("catching_up", help, "province", catching_up.collect());
-    let findings = shared.audit_findings.load(Ordering::Relaxed) as f64;
+    let findings = shared.counters.audit_findings.load(Ordering::Relaxed) as f64;
     metrics.gauge("audit_findings", "Violations that the last audit of this node has found", findings);
 }

@@ -3,249 +3,175 @@
 use crate::autopilot::AutopilotSettings;
 use crate::health::fitness;
 use crate::health::last_survey::Survey;
+use crate::peers::{NEWEST_DIGEST, StatusDetail};
 use crate::raft::clocks::describe_duration;
-use crate::raft::transport::TrafficClass;
 use crate::raft::{Member, NodeId};
-use crate::shared::{NEWEST_DIGEST, Shared, StatusDetail};
+use crate::service::shared::Shared;
 use crate::tasks::survey;
 use crate::trust::identity::province_code;
-use host::clock;
 use proto::v1 as pb;
 use state::DIGEST_HISTORY_LEN;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
-use std::time::Duration;
-use tonic::Status;
 
 /// A lag of up to this many entries is not reported.
 const NEGLIGIBLE_LAG_ENTRIES: u64 = 20;
 /// A node that does not gain on the leader is reported once it lags by more entries.
 const WARNING_LAG_ENTRIES: u64 = 1_000;
-/// The timeout for another node's status.
-pub(super) const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
 
-impl Shared {
-    pub(crate) fn cluster_text(&self) -> String {
-        self.pool.cluster().map(wire::cluster_to_proto).unwrap_or_default()
+pub(super) fn of_node(shared: &Shared, survey: &Survey) -> pb::NodeStatus {
+    let raft_status = shared.consensus.status();
+    let Survey { sizes, warnings, .. } = survey;
+    let applied = shared.state.applied();
+    let index = applied.index();
+    let verdict = shared.tasks.health.fitness();
+
+    let transfer = shared.tasks.health.snapshot_progress.describe();
+    let backfill = shared.tasks.backfill.describe();
+    let mut notes: Vec<&str> = Vec::new();
+    notes.extend(fitness::reason(verdict));
+    notes.extend(transfer.as_deref());
+    notes.extend(warnings.iter().map(|warning| warning.text.as_str()));
+    notes.extend(backfill.as_deref());
+    let mut kinds: Vec<i32> = warnings.iter().map(|warning| warning.kind.into()).collect();
+    kinds.dedup();
+    let scrubbing = shared.tasks.scrub.status.lock().clone();
+    // A change of one voter needs no joint consensus. Only the leader knows at once when it is decided.
+    let is_deciding_change = raft_status.leader == Some(raft_status.node)
+        && raft_status.membership.is_some_and(|entry| entry.index > index);
+
+    pb::NodeStatus {
+        node: raft_status.node,
+        province: province_code(raft_status.node).to_string(),
+        member: Some(match raft_status.members.get(&raft_status.node) {
+            Some(member) => member_to_proto(raft_status.node, member),
+            None => pb::Member {
+                node: raft_status.node,
+                peer_address: shared.addresses.peer.to_string(),
+                api_address: shared.addresses.api.to_string(),
+            },
+        }),
+        role: raft_status.role.into(),
+        voter: raft_status.voters.contains(&raft_status.node),
+        term: raft_status.term,
+        last_log_index: raft_status.last_log,
+        committed_index: raft_status.applied,
+        applied_index: index,
+        lag: raft_status.last_log.saturating_sub(index),
+        digest: hex::encode(applied.digest),
+        digest_index: index,
+        snapshot_index: sizes.snapshot_index,
+        checkpoint_index: sizes.checkpoint_index,
+        version: env!("CARGO_PKG_VERSION").into(),
+        commit: shared.commit.into(),
+        leader: raft_status.leader.unwrap_or(0),
+        started_at: Some(wire::stamp_to_proto(shared.started)),
+        trouble: notes.join("; "),
+        warnings: kinds,
+        clock_ahead_ms: shared.consensus.clock_skew_ms(),
+        ledger_ahead_ms: shared.consensus.ledger_ahead_ms(),
+        changing: raft_status.joint || is_deciding_change,
+        log_entries: raft_status.last_log.saturating_sub(raft_status.purged),
+        known_rule_level: ledger::level::LATEST.into(),
+        applied_a_minute: shared.consensus.applied_per_minute(),
+        fitness: verdict.into(),
+        left_behind: shared.tasks.health.lagging_voters(&raft_status),
+        scrubbed_percent: scrubbing.percent(),
+        scrubbed_at: scrubbing.finished.map(wire::stamp_to_proto),
+        repairs: shared.state.repair_count(),
     }
+}
 
-    pub(crate) fn node_status(&self, survey: &Survey) -> pb::NodeStatus {
-        let raft_status = self.consensus.status();
-        let Survey { sizes, warnings, .. } = survey;
-        let applied = self.state.applied();
-        let index = applied.index();
-        let verdict = self.fitness();
-
-        let transfer = self.snapshot_progress.describe();
-        let backfill = self.describe_backfill();
-        let mut notes: Vec<&str> = Vec::new();
-        notes.extend(fitness::reason(verdict));
-        notes.extend(transfer.as_deref());
-        notes.extend(warnings.iter().map(|warning| warning.text.as_str()));
-        notes.extend(backfill.as_deref());
-        let mut kinds: Vec<i32> = warnings.iter().map(|warning| warning.kind.into()).collect();
-        kinds.dedup();
-        let scrubbing = self.scrub_status.lock().clone();
-        // A change of one voter needs no joint consensus. Only the leader knows at once when it is decided.
-        let is_deciding_change = raft_status.leader == Some(raft_status.node)
-            && raft_status.membership.is_some_and(|entry| entry.index > index);
-
-        pb::NodeStatus {
-            node: raft_status.node,
-            province: province_code(raft_status.node).to_string(),
-            member: Some(match raft_status.members.get(&raft_status.node) {
-                Some(member) => member_to_proto(raft_status.node, member),
-                None => pb::Member {
-                    node: raft_status.node,
-                    peer_address: self.addresses.peer.to_string(),
-                    api_address: self.addresses.api.to_string(),
-                },
-            }),
-            role: raft_status.role.into(),
-            voter: raft_status.voters.contains(&raft_status.node),
-            term: raft_status.term,
-            last_log_index: raft_status.last_log,
-            committed_index: raft_status.applied,
-            applied_index: index,
-            lag: raft_status.last_log.saturating_sub(index),
-            digest: hex::encode(applied.digest),
-            digest_index: index,
-            snapshot_index: sizes.snapshot_index,
-            checkpoint_index: sizes.checkpoint_index,
-            version: env!("CARGO_PKG_VERSION").into(),
-            commit: self.commit.into(),
-            leader: raft_status.leader.unwrap_or(0),
-            started_at: Some(wire::stamp_to_proto(self.started)),
-            trouble: notes.join("; "),
-            warnings: kinds,
-            clock_ahead_ms: self.consensus.clock_skew_ms(),
-            ledger_ahead_ms: self.consensus.ledger_ahead_ms(),
-            changing: raft_status.joint || is_deciding_change,
-            log_entries: raft_status.last_log.saturating_sub(raft_status.purged),
-            known_rule_level: ledger::level::LATEST.into(),
-            applied_a_minute: self.consensus.applied_per_minute(),
-            fitness: verdict.into(),
-            left_behind: self.lagging_voters(&raft_status),
-            scrubbed_percent: scrubbing.percent(),
-            scrubbed_at: scrubbing.finished.map(wire::stamp_to_proto),
-            repairs: self.state.repair_count(),
-        }
+/// The status of this node, with its digest at an index (or [`NEWEST_DIGEST`]). The digest is empty
+/// if the node no longer has it.
+pub(super) fn of_node_at(shared: &Shared, survey: &Survey, digest_index: u64) -> pb::NodeStatus {
+    let mut status = of_node(shared, survey);
+    if digest_index != NEWEST_DIGEST {
+        status.digest = shared.state.digest_at(digest_index).map(hex::encode).unwrap_or_default();
+        status.digest_index = digest_index;
     }
+    status
+}
 
-    /// The status of this node, with its digest at an index (or [`NEWEST_DIGEST`]). The digest is empty
-    /// if the node no longer has it.
-    pub(super) fn node_status_at(&self, survey: &Survey, digest_index: u64) -> pb::NodeStatus {
-        let mut status = self.node_status(survey);
-        if digest_index != NEWEST_DIGEST {
-            status.digest = self.state.digest_at(digest_index).map(hex::encode).unwrap_or_default();
+/// The status of all members, with their digests at one index.
+pub(super) async fn of_cluster(shared: &Shared) -> pb::StatusResponse {
+    let survey = shared.tasks.surveyor.survey(survey::CLIENT_TIMEOUT).await;
+    let compared_index = common_digest_index(&member_statuses(shared, &survey, NEWEST_DIGEST).await);
+    response(shared, &survey, member_statuses(shared, &survey, compared_index).await, compared_index)
+}
+
+/// The status of every member, with its digest at an index (or [`NEWEST_DIGEST`]).
+async fn member_statuses(shared: &Shared, survey: &Survey, digest_index: u64) -> Vec<pb::NodeStatus> {
+    let calls = shared
+        .peers
+        .call_all(|node, member| async move { Some(peer_status(shared, node, &member, digest_index).await) });
+    let mut nodes: Vec<pb::NodeStatus> = calls.await.into_values().collect();
+    nodes.push(of_node_at(shared, survey, digest_index));
+    nodes.sort_by_key(|status| status.node);
+    nodes
+}
+
+/// The status of another node, with its digest at an index (or [`NEWEST_DIGEST`]). If the node does
+/// not answer, the status says so.
+async fn peer_status(shared: &Shared, node: NodeId, member: &Member, digest_index: u64) -> pb::NodeStatus {
+    match shared.peers.fetch_status(node, member, digest_index, StatusDetail::Full).await {
+        Ok(pb::NodeStatusResponse { status: Some(mut status), digest, digest_index, .. }) => {
+            status.digest = hex::encode(digest);
             status.digest_index = digest_index;
-        }
-        status
-    }
-
-    /// The status of all members, with their digests at one index.
-    pub(super) async fn cluster_status(self: &Arc<Self>) -> pb::StatusResponse {
-        let survey = self.survey(survey::CLIENT_TIMEOUT).await;
-        let compared_index = common_digest_index(&self.member_statuses(&survey, NEWEST_DIGEST).await);
-        self.status_response(&survey, self.member_statuses(&survey, compared_index).await, compared_index)
-    }
-
-    /// Calls all other members concurrently, and leaves out those without a response.
-    pub(crate) async fn call_members<T, F: Future<Output = Option<T>>>(
-        self: &Arc<Self>,
-        call: impl Fn(Arc<Shared>, NodeId, Member) -> F,
-    ) -> BTreeMap<NodeId, T> {
-        let raft_status = self.consensus.status();
-        let others = raft_status.members.into_iter().filter(|(node, _)| *node != raft_status.node);
-        let calls = others.map(|(node, member)| {
-            let response = call(self.clone(), node, member);
-            async move { Some((node, response.await?)) }
-        });
-        futures::future::join_all(calls).await.into_iter().flatten().collect()
-    }
-
-    /// The status of every member, with its digest at an index (or [`NEWEST_DIGEST`]).
-    async fn member_statuses(self: &Arc<Self>, survey: &Survey, digest_index: u64) -> Vec<pb::NodeStatus> {
-        let calls = self.call_members(|shared, node, member| async move {
-            Some(shared.peer_status(node, &member, digest_index).await)
-        });
-        let mut nodes: Vec<pb::NodeStatus> = calls.await.into_values().collect();
-        nodes.push(self.node_status_at(survey, digest_index));
-        nodes.sort_by_key(|status| status.node);
-        nodes
-    }
-
-    /// The status of another node, with its digest at an index (or [`NEWEST_DIGEST`]). If the node does
-    /// not answer, the status says so.
-    async fn peer_status(&self, node: NodeId, member: &Member, digest_index: u64) -> pb::NodeStatus {
-        match self.fetch_status(node, member, digest_index, StatusDetail::Full).await {
-            Ok(pb::NodeStatusResponse { status: Some(mut status), digest, digest_index, .. }) => {
-                status.digest = hex::encode(digest);
-                status.digest_index = digest_index;
-                if status.fitness() == pb::Fitness::Starting {
-                    // It does not know the membership yet.
-                    status.member = Some(member_to_proto(node, member));
-                    status.voter = self.consensus.status().voters.contains(&node);
-                }
-                status
+            if status.fitness() == pb::Fitness::Starting {
+                // It does not know the membership yet.
+                status.member = Some(member_to_proto(node, member));
+                status.voter = shared.consensus.status().voters.contains(&node);
             }
-            other => {
-                let mut status = pb::NodeStatus {
-                    node,
-                    province: province_code(node).to_string(),
-                    member: Some(member_to_proto(node, member)),
-                    role: pb::Role::Unreachable.into(),
-                    voter: self.consensus.status().voters.contains(&node),
-                    trouble: other.err().map(|error| error.message().to_owned()).unwrap_or_default(),
-                    ..Default::default()
-                };
-                if self.is_link_one_way(node) {
-                    override_fitness(&mut status, pb::Fitness::Uncalled);
-                }
-                status
+            status
+        }
+        other => {
+            let mut status = pb::NodeStatus {
+                node,
+                province: province_code(node).to_string(),
+                member: Some(member_to_proto(node, member)),
+                role: pb::Role::Unreachable.into(),
+                voter: shared.consensus.status().voters.contains(&node),
+                trouble: other.err().map(|error| error.message().to_owned()).unwrap_or_default(),
+                ..Default::default()
+            };
+            if shared.peers.is_link_one_way(node) {
+                override_fitness(&mut status, pb::Fitness::Uncalled);
             }
+            status
         }
     }
+}
 
-    /// Fetches the status of another node, and records the fitness that it reports.
-    pub(crate) async fn fetch_status(
-        &self,
-        node: NodeId,
-        member: &Member,
-        digest_index: u64,
-        detail: StatusDetail,
-    ) -> Result<pb::NodeStatusResponse, Status> {
-        let member = self.pool.resolve(node, member);
-        let response = self.fetch_status_at(node, &member, digest_index, detail, STATUS_TIMEOUT).await;
-        self.progress.peer_verdicts.record(node, response.as_ref().ok().map(pb::NodeStatusResponse::fitness));
-        response
-    }
-
-    /// Fetches the status of a node at the address in `member`.
-    pub(super) async fn fetch_status_at(
-        &self,
-        node: NodeId,
-        member: &Member,
-        digest_index: u64,
-        detail: StatusDetail,
-        timeout: Duration,
-    ) -> Result<pb::NodeStatusResponse, Status> {
-        let client = self.pool.client_at(node, member.peer.clone(), TrafficClass::Control);
-        let mut client = client.map_err(|error| Status::unavailable(error.to_string()))?;
-        let digest_only = detail == StatusDetail::Short;
-        let request =
-            pb::NodeStatusRequest { header: Some(self.pool.header(node, member)), digest_index, digest_only };
-        let reply = tokio::time::timeout(timeout, client.node_status(request)).await;
-        Ok(reply.map_err(|_| Status::deadline_exceeded("no answer"))??.into_inner())
-    }
-
-    pub(super) fn status_response(
-        &self,
-        survey: &Survey,
-        mut nodes: Vec<pb::NodeStatus>,
-        compared_index: u64,
-    ) -> pb::StatusResponse {
-        let raft_status = self.consensus.status();
-        measure_lag(&mut nodes);
-        let margin = assess_fitness(&mut nodes, &raft_status.voters);
-        // This node may not know yet that it, or its leader, was replaced, or who has won the election.
-        let (leader, term) = match current_leader(&nodes) {
-            Some(leader) => (leader.node, leader.term),
-            None => (raft_status.leader.unwrap_or(0), raft_status.term),
-        };
-        let equal = digests_agree(&nodes, compared_index);
-        pb::StatusResponse {
-            cluster: self.cluster_text(),
-            leader,
-            term,
-            margin: Some(margin),
-            nodes,
-            compared_index: if equal.is_some() { compared_index } else { 0 },
-            digests_equal: equal == Some(true),
-            ledger: survey.ledger.clone(),
-            time: Some(wire::stamp_to_proto(self.consensus.time())),
-            rule_level: survey.rule_level,
-            scheme_not_started: survey.scheme_not_started,
-            catching_up: survey.catching_up.iter().map(ToString::to_string).collect(),
-            autopilot: AutopilotSettings::of(&raft_status.members).map(|settings| settings.to_proto()),
-            provinces_without_fund: survey.without_fund.iter().map(ToString::to_string).collect(),
-        }
-    }
-
-    /// The header of every response to a query.
-    pub(crate) fn reply_header(&self, reader: &state::Reader<'_>) -> pb::ReplyHeader {
-        let heard_at = self.last_leader_contact_ms.load(std::sync::atomic::Ordering::Relaxed);
-        let age_ms = if self.consensus.leads() { 0 } else { clock::now().0.saturating_sub(heard_at) };
-        let ledger_time = Some(wire::stamp_to_proto(reader.time()));
-        let restore = self.last_restore(reader);
-        pb::ReplyHeader {
-            index: reader.applied().index(),
-            age_ms,
-            node: self.pool.node(),
-            ledger_time,
-            restored_at: restore.map(|restore| wire::stamp_to_proto(restore.at)),
-            lost_after: restore.map(|restore| wire::stamp_to_proto(restore.lost_after)),
-        }
+pub(super) fn response(
+    shared: &Shared,
+    survey: &Survey,
+    mut nodes: Vec<pb::NodeStatus>,
+    compared_index: u64,
+) -> pb::StatusResponse {
+    let raft_status = shared.consensus.status();
+    measure_lag(&mut nodes);
+    let margin = assess_fitness(&mut nodes, &raft_status.voters);
+    // This node may not know yet that it, or its leader, was replaced, or who has won the election.
+    let (leader, term) = match current_leader(&nodes) {
+        Some(leader) => (leader.node, leader.term),
+        None => (raft_status.leader.unwrap_or(0), raft_status.term),
+    };
+    let equal = digests_agree(&nodes, compared_index);
+    pb::StatusResponse {
+        cluster: shared.cluster_text(),
+        leader,
+        term,
+        margin: Some(margin),
+        nodes,
+        compared_index: if equal.is_some() { compared_index } else { 0 },
+        digests_equal: equal == Some(true),
+        ledger: survey.ledger.clone(),
+        time: Some(wire::stamp_to_proto(shared.consensus.time())),
+        rule_level: survey.rule_level,
+        scheme_not_started: survey.scheme_not_started,
+        catching_up: survey.catching_up.iter().map(ToString::to_string).collect(),
+        autopilot: AutopilotSettings::of(&raft_status.members).map(|settings| settings.to_proto()),
+        provinces_without_fund: survey.without_fund.iter().map(ToString::to_string).collect(),
     }
 }
 

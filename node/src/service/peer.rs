@@ -18,10 +18,12 @@ pub(crate) mod fetch_parts;
 mod receive_snapshot;
 pub(super) mod serve_snapshot;
 
-use super::{Reply, fault_status, task_status};
+use super::activation::check_rule_level;
+use super::{Reply, fault_status, node_status, revocations, task_status};
+use crate::peers::NEWEST_DIGEST;
 use crate::propose::ProposeError;
 use crate::raft::{NodeId, VoteKind};
-use crate::shared::{NEWEST_DIGEST, Shared, until_stop};
+use crate::service::shared::{Shared, until_stop};
 use crate::tasks::{promise_check, survey};
 use crate::trust::identity::Identity;
 use bytes::Bytes;
@@ -94,7 +96,7 @@ impl PeerService {
         }
         if header.instance.as_ref() != shared.pool.instance() {
             if own_cluster.is_none() && !header.instance.is_empty() {
-                shared.fatal.report(promise_check::other_directory(shared));
+                shared.fatal.report(shared.tasks.promise_check.other_directory());
             }
             let message = format!("node {own_id} is a member, but with another data directory");
             return Err(status::status(Reason::WrongInstance, &message));
@@ -116,7 +118,7 @@ impl PeerService {
             // Any node with a certificate can claim this. So the members are asked before the node stops.
             let from = header.from;
             tracing::warn!(from, ?promise, "another node names a promise that this node does not remember");
-            shared.recheck_promises.notify_one();
+            shared.tasks.promise_check.recheck.notify_one();
             return Err(status::status(Reason::WrongInstance, "this node has forgotten a promise"));
         }
         Ok(())
@@ -178,7 +180,7 @@ impl PeerService {
         header: Option<&pb::PeerHeader>,
     ) -> Result<Sender, Status> {
         let sender = self.check_header(identity, header)?;
-        promise_check::wait_until_checked(self.shared.promises_checked.clone()).await?;
+        promise_check::wait_until_checked(self.shared.tasks.health.promises_checked.clone()).await?;
         Ok(sender)
     }
 }
@@ -198,7 +200,7 @@ impl pb::peer_server::Peer for PeerService {
     async fn append(&self, request: Request<pb::AppendRequest>) -> Reply<pb::AppendResponse> {
         let (identity, request) = authenticate(request)?;
         let sender = self.check_consensus_message(&identity, request.header.as_ref()).await?;
-        self.shared.last_leader_contact_ms.store(clock::now().0, Ordering::Relaxed);
+        self.shared.counters.last_leader_contact_ms.store(clock::now().0, Ordering::Relaxed);
         let body = self.shared.consensus.on_append(&request.body).await?;
         Ok(Response::new(pb::AppendResponse { header: Some(sender.reply_header), body: body.into() }))
     }
@@ -222,7 +224,7 @@ impl pb::peer_server::Peer for PeerService {
             .take_while(|message| futures::future::ready(message.is_ok()))
             .filter_map(|message| futures::future::ready(message.ok()))
             .map(move |message: pb::AppendStreamRequest| {
-                shared.last_leader_contact_ms.store(clock::now().0, Ordering::Relaxed);
+                shared.counters.last_leader_contact_ms.store(clock::now().0, Ordering::Relaxed);
                 message.body
             });
 
@@ -346,7 +348,7 @@ impl pb::peer_server::Peer for PeerService {
     async fn describe_log(&self, request: Request<pb::DescribeLogRequest>) -> Reply<pb::DescribeLogResponse> {
         let (identity, request) = authenticate(request)?;
         let sender = self.check_log_reader(&identity, request.header.as_ref()).await?;
-        if self.shared.is_copy() {
+        if self.shared.data_dir.is_copy() {
             return Err(copy_refusal());
         }
         let consensus = self.shared.consensus.clone();
@@ -372,7 +374,7 @@ impl pb::peer_server::Peer for PeerService {
     ) -> Reply<pb::ReportOverruledResponse> {
         let (identity, request) = authenticate(request)?;
         let sender = self.check_member(&identity, request.header.as_ref())?;
-        self.shared.note_overruled(sender.node, request.index);
+        self.shared.tasks.warnings.note_overruled(sender.node, request.index);
         Ok(Response::new(pb::ReportOverruledResponse { header: Some(sender.reply_header) }))
     }
 
@@ -392,7 +394,7 @@ impl pb::peer_server::Peer for PeerService {
             checked.map_err(|error| status::status(Reason::SealMissing, &error))?;
         }
         for transaction in &content.transactions {
-            self.shared.check_rule_level(&transaction.call)?;
+            check_rule_level(&self.shared.state, &transaction.call)?;
         }
 
         let mut reply = pb::ProposeResponse { header: Some(sender.reply_header), ..Default::default() };
@@ -430,12 +432,12 @@ impl pb::peer_server::Peer for PeerService {
         let status = if request.digest_only {
             None
         } else {
-            let survey = self.shared.survey(survey::SHORT_TIMEOUT).await;
-            Some(self.shared.node_status(&survey))
+            let survey = self.shared.tasks.surveyor.survey(survey::SHORT_TIMEOUT).await;
+            Some(node_status::of_node(&self.shared, &survey))
         };
 
-        let led_ago = status.as_ref().and_then(|_| self.shared.led_ago());
-        let unreachable = self.shared.progress.peer_verdicts.unreachable();
+        let led_ago = status.as_ref().and_then(|_| self.shared.tasks.autopilot.led_ago());
+        let unreachable = self.shared.peers.verdicts.unreachable();
 
         let wants_newest = request.digest_index == NEWEST_DIGEST;
         let digest_index =
@@ -446,7 +448,7 @@ impl pb::peer_server::Peer for PeerService {
         let log = self.shared.consensus.log_promise();
         Ok(Response::new(pb::NodeStatusResponse {
             removed: self.shared.was_removed(sender.node),
-            fitness: self.shared.fitness().into(),
+            fitness: self.shared.tasks.health.fitness().into(),
             log: Some(log),
             // Nodes compare digests every two seconds. With 32 members, sending the membership each time
             // would take a quarter of a slow link's bandwidth.
@@ -474,7 +476,7 @@ impl pb::peer_server::Peer for PeerService {
     ) -> Reply<pb::RevocationListsResponse> {
         let (identity, request) = authenticate(request)?;
         let sender = self.check_header(&identity, request.header.as_ref())?;
-        self.shared.receive_revocation_lists(request.lists).await?;
+        revocations::receive(&self.shared, request.lists).await?;
         let lists = self
             .shared
             .pool

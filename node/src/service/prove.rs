@@ -5,7 +5,7 @@ use super::authorization::Viewer;
 use super::fault_status;
 use super::redaction::{Bill, Disclosure};
 use crate::notary::{DecidedEntry, DecidedTransaction, Inclusion};
-use crate::shared::Shared;
+use crate::service::shared::Shared;
 use ::ledger::{Position, State};
 use bytes::Bytes;
 use client::proof::tree::TreeHash;
@@ -55,7 +55,7 @@ pub(super) async fn prove(
     }
     let not_proved_yet = || status::status(Reason::NotProvedYet, "");
     let size = shared.notary.leaf_position(index).ok_or_else(not_proved_yet)? + 1;
-    let signed = shared.signed_head(size).await.ok_or_else(not_proved_yet)?;
+    let signed = shared.tasks.heads.signed_head(size).await.ok_or_else(not_proved_yet)?;
     let path = match shared.notary.prove(&entry.leaf(), &signed.head).await.map_err(fault_status)? {
         Inclusion::Proved { leaf, path } => (leaf, path),
         Inclusion::NotYet => return Err(not_proved_yet()),
@@ -77,7 +77,7 @@ pub(super) async fn get_head(
     if size == 0 || since > size {
         return Err(not_proved_yet());
     }
-    let signed = shared.signed_head(size).await.ok_or_else(not_proved_yet)?;
+    let signed = shared.tasks.heads.signed_head(size).await.ok_or_else(not_proved_yet)?;
     let path = shared.notary.consistency_proof(since, signed.head.size).await.map_err(fault_status)?;
     let path = path.ok_or_else(missing_hashes)?;
     Ok(pb::GetHeadResponse { head: Continuation::new(since, path, signed).to_string() })

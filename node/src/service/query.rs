@@ -27,12 +27,13 @@ mod spendable;
 
 use super::authorization::{Viewer, Visible};
 use crate::health::admin_log::LookKind;
-use crate::shared::Shared;
+use crate::service::shared::Shared;
 use ::ledger::State;
 use ::ledger::state::PersonNo;
 use proto::status;
 use proto::v1::{self as pb, Reason};
 use state::Reader;
+use state::miss::{Attempt, retry};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -55,28 +56,46 @@ const NO_SUCH_PERSON: &str = "there is no such person, or this certificate may n
 /// An answer, or an error.
 type Answered<T> = Result<T, Status>;
 
-/// A call of a query: the node that answers it, and the client who asks.
-struct QueryCall<'a> {
+/// A query that is being answered: the node that answers it, and the client who asks.
+struct OpenQuery<'a> {
     shared: &'a Arc<Shared>,
     viewer: Viewer,
     /// True once the state is as fresh as the client wants. A further attempt need not ask the leader again.
     is_fresh: AtomicBool,
 }
 
-/// Answers a request, with as many attempts as its reads from disk take.
-async fn answer<Q: Clone, A, F: Future<Output = Answered<A>>>(
-    asked: Request<Q>,
-    query: impl Fn(Q) -> F,
-) -> Answered<Response<A>> {
-    let request = asked.into_inner();
-    state::miss::retry(|| query(request.clone())).await.map(Response::new)
+/// One attempt to answer a query.
+struct QueryCall<'a> {
+    shared: &'a Arc<Shared>,
+    viewer: &'a Viewer,
+    is_fresh: &'a AtomicBool,
+    attempt: Attempt,
 }
 
-impl Drop for QueryCall<'_> {
+impl<'a> OpenQuery<'a> {
+    fn new(shared: &'a Arc<Shared>, viewer: Viewer) -> OpenQuery<'a> {
+        OpenQuery { shared, viewer, is_fresh: AtomicBool::new(false) }
+    }
+
+    /// Answers a request, with as many attempts as its reads from disk take.
+    async fn answer<Q: Clone, A, F: Future<Output = Answered<A>>>(
+        &'a self,
+        asked: Request<Q>,
+        query: impl Fn(QueryCall<'a>, Q) -> F,
+    ) -> Answered<Response<A>> {
+        let OpenQuery { shared, viewer, is_fresh } = self;
+        let request = asked.into_inner();
+        let attempts =
+            retry(|attempt| query(QueryCall { shared, viewer, is_fresh, attempt }, request.clone()));
+        attempts.await.map(Response::new)
+    }
+}
+
+impl Drop for OpenQuery<'_> {
     /// Writes the audit trail before the response is sent. The state's lock is released by then, so no
     /// payment waits for that disk.
     fn drop(&mut self) {
-        if let Some(log) = self.shared.admin_log.get() {
+        if let Some(log) = &self.shared.admin_log {
             log.write_accesses();
         }
     }
@@ -114,9 +133,10 @@ records! {
         cases, case_from_proto, case_to_proto, "there is no such case, or this certificate may not see it";
 }
 
-impl<'a> QueryCall<'a> {
-    fn new(shared: &'a Arc<Shared>, viewer: Viewer) -> QueryCall<'a> {
-        QueryCall { shared, viewer, is_fresh: AtomicBool::new(false) }
+impl QueryCall<'_> {
+    /// The ledger as this node has applied it.
+    fn reader(&self) -> Answered<Reader<'_>> {
+        self.shared.reader(self.attempt)
     }
 
     /// Waits until this node's state has the requested consistency.
@@ -134,7 +154,7 @@ impl<'a> QueryCall<'a> {
         consistency: Option<pb::Consistency>,
     ) -> Answered<(Reader<'_>, Option<pb::ReplyHeader>)> {
         self.wait_until_fresh(consistency.as_ref()).await?;
-        let state = self.shared.reader()?;
+        let state = self.reader()?;
         let header = Some(self.shared.reply_header(&state));
         Ok((state, header))
     }

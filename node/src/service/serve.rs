@@ -4,7 +4,7 @@ use super::{MAX_API_MESSAGE_BYTES, cluster::ClusterService, deadline::WithDeadli
 use super::{ledger::LedgerService, peer::PeerService, query::QueryService, rest::ClientRoutes};
 use crate::listener::{self, Connection, LimitedRoutes};
 use crate::raft::transport::MAX_PEER_MESSAGE_BYTES;
-use crate::shared::{Shared, until_stop};
+use crate::service::shared::{Shared, until_stop};
 use futures::Stream;
 use proto::encoded::ledger_server::LedgerServer;
 use proto::v1::peer_server::PeerServer;
@@ -33,7 +33,7 @@ pub(crate) fn peer_server(shared: Arc<Shared>) -> PeerServer<PeerService> {
 /// Serves other nodes until the node stops.
 pub(crate) async fn serve_peers(shared: Arc<Shared>, connections: impl Stream<Item = Connection>) {
     let stop = until_stop(shared.stopping.clone());
-    let times = shared.call_times.clone();
+    let times = shared.counters.call_times.clone();
     let routes = LimitedRoutes::new(
         Routes::new(peer_server(shared)),
         MAX_PEER_MESSAGE_BYTES,
@@ -57,9 +57,9 @@ pub(crate) fn client_services(shared: Arc<Shared>) -> LimitedRoutes {
     let reflection_alpha = reflection().build_v1alpha().expect("the descriptors are made with the binary");
 
     let node = shared.pool.node();
-    let admin_log = shared.admin_log.get().cloned();
-    let times = shared.call_times.clone();
-    let answers = shared.answers.clone();
+    let admin_log = shared.admin_log.clone();
+    let times = shared.counters.call_times.clone();
+    let answers = shared.limits.answers.clone();
     let removed = shared.consensus.removed.subscribe();
     let ledger = LedgerServer::new(LedgerService::new(shared.clone()))
         .max_decoding_message_size(MAX_API_MESSAGE_BYTES);

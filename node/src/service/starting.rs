@@ -15,7 +15,7 @@ use crate::health::fitness;
 use crate::health::start_progress::StartProgress;
 use crate::listener::{Budget, LimitedRoutes};
 use crate::raft::transport::{ConnectionPool, MAX_PEER_MESSAGE_BYTES};
-use crate::shared::Addresses;
+use crate::service::shared::Addresses;
 use crate::trust::identity::province_code;
 use axum::Router;
 use axum::routing::{MethodRouter, get, post};

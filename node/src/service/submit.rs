@@ -4,14 +4,14 @@
 //! others. Overload is refused in two places: `submit_batch` sheds a message before it is decoded if the
 //! proposer's queue is full, and `admit` applies the client's rate limit and its budget.
 
-use super::activation::ActivationRefusal;
+use super::activation::{ActivationRefusal, check_rule_level, is_level_active, screen_activations};
 use super::authorization::{authorize_transactions, unauthorized_transaction};
 use super::parse_client_transaction;
 use super::sender::sender_of;
 use crate::listener::{Origin, Permit};
 use crate::propose::screening::MEETS_BUG;
 use crate::propose::{Admission, RETRY_AFTER};
-use crate::shared::Shared;
+use crate::service::shared::Shared;
 use crate::trust::identity::Identity;
 use crate::trust::seal::{MessageSeal, check_canonical_form};
 use ::ledger::{Answer, RequestId, Sender, Transaction};
@@ -20,6 +20,7 @@ use prost::Message;
 use proto::status;
 use proto::v1::{self as pb, Reason};
 use state::batch::Answers;
+use state::batch::SealedTransactions;
 use std::sync::Arc;
 use std::time::{Duration, Instant, UNIX_EPOCH};
 use tonic::{Request, Status};
@@ -289,7 +290,7 @@ impl Submitter {
                 let malformed = (0..requests.len()).filter(|position| requests[*position].is_err());
                 let content = match seal {
                     Some(seal) => seal.attach_to(transactions, &malformed.collect::<Vec<_>>()),
-                    None => self.shared.strip_signatures(transactions),
+                    None => strip_signatures(&self.shared, transactions).await,
                 };
                 let content = content.sent_by(self.sender);
                 self.shared.proposer.submit_admitted(content, admission).await.map_err(|error| error.reason())
@@ -312,10 +313,12 @@ impl Submitter {
         // Admission control: the rate limit of institutions, then the client's budget of undecided
         // transactions.
         let count = submission.requests.len();
-        if identity.is_institution() && !shared.institution_rate.try_acquire(*origin, count, Instant::now()) {
+        if identity.is_institution()
+            && !shared.limits.institution_rate.try_acquire(*origin, count, Instant::now())
+        {
             return Err(Reason::Overloaded);
         }
-        let permit = shared.undecided.try_acquire(*origin, count).ok_or(Reason::Overloaded)?;
+        let permit = shared.limits.undecided.try_acquire(*origin, count).ok_or(Reason::Overloaded)?;
 
         // Authorization may wait for the leader: an agency speaks for the institutions in its area, and so
         // needs the newest register.
@@ -323,7 +326,10 @@ impl Submitter {
         let authorized =
             authorized.map_err(|status| status::reason_of(&status).unwrap_or(Reason::NoLeader))?;
         // A refusal for the rule level is final, so it must not come from a node that only lags.
-        if !submission.transactions.iter().all(|transaction| shared.is_level_active(transaction.call.level()))
+        if !submission
+            .transactions
+            .iter()
+            .all(|transaction| is_level_active(&shared.state, transaction.call.level()))
         {
             let fresh = shared.wait_until_fresh(None).await;
             fresh.map_err(|status| status::reason_of(&status).unwrap_or(Reason::NoLeader))?;
@@ -335,7 +341,7 @@ impl Submitter {
             if authorized.next() != Some(true) {
                 return Err(SubmitError::Unauthorized(identity.clone()));
             }
-            shared.check_rule_level(&transaction.call)?;
+            check_rule_level(&shared.state, &transaction.call)?;
             if let Err(error) = &seal {
                 return Err(error.clone().into());
             }
@@ -348,7 +354,7 @@ impl Submitter {
             return Err(Reason::SealMissing);
         }
 
-        let refusals = shared.screen_activations(&submission.transactions).await?;
+        let refusals = screen_activations(shared, &submission.transactions).await?;
         if !refusals.is_empty() {
             let mut refusals = refusals.into_iter();
             submission.retain(|transaction, _| match refusals.next().flatten() {
@@ -389,4 +395,24 @@ impl Submitter {
         let now = UNIX_EPOCH + Duration::from_millis(self.shared.clock.now().0);
         seals.check_message(&sealed.transactions, &sealed.seal, now).map(Some)
     }
+}
+
+/// Prepares the transactions of an unsealed message for the log. Their `signature` field is cleared,
+/// because nobody checks it and the log would keep it for ever. It stays if the ledger has remembered the
+/// request's answer with it.
+async fn strip_signatures(shared: &Shared, mut transactions: Vec<Transaction>) -> SealedTransactions {
+    if transactions.iter().any(|transaction| !transaction.signature.is_empty())
+        && is_level_active(&shared.state, ::ledger::level::IGNORED_SIGNATURES)
+    {
+        let stripped = shared.read(|state| {
+            for transaction in &mut transactions {
+                if !::ledger::needs_signature(state, transaction) {
+                    transaction.signature.clear();
+                }
+            }
+        });
+        // If the state is gone, the node stops and reports the reason elsewhere.
+        stripped.await.ok();
+    }
+    transactions.into()
 }

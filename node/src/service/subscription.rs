@@ -8,7 +8,7 @@ use super::long_answer::{self, AnswerSender, Kind};
 use crate::health::fitness::CUT_OFF_ELECTION_TIMEOUTS;
 use crate::listener::Origin;
 use crate::offline::backup::Restore;
-use crate::shared::Shared;
+use crate::service::shared::Shared;
 use futures::stream::BoxStream;
 use proto::status;
 use proto::v1::Reason;
@@ -49,7 +49,7 @@ pub(super) struct JournalReader {
 
 impl JournalReader {
     pub(super) fn new(shared: &Arc<Shared>, origin: Origin) -> JournalReader {
-        shared.journal_readers.fetch_add(1, Ordering::Relaxed);
+        shared.counters.journal_readers.fetch_add(1, Ordering::Relaxed);
         JournalReader { shared: shared.clone(), origin }
     }
 
@@ -61,14 +61,14 @@ impl JournalReader {
         max_bytes: usize,
         convert: impl FnOnce(&State, JournalPage) -> Result<T, Status> + Send + 'static,
     ) -> Result<T, Status> {
-        let _turn = self.shared.journal_reads.turn(self.origin).await;
+        let _turn = self.shared.limits.journal_reads.turn(self.origin).await;
         self.shared.read_journal(from, max_bytes, convert).await
     }
 }
 
 impl Drop for JournalReader {
     fn drop(&mut self) {
-        self.shared.journal_readers.fetch_sub(1, Ordering::Relaxed);
+        self.shared.counters.journal_readers.fetch_sub(1, Ordering::Relaxed);
     }
 }
 
@@ -82,12 +82,12 @@ pub(super) fn open<T: StreamEncoder>(
 ) -> Result<BoxStream<'static, Result<T::Message, Status>>, Status> {
     let applied = *shared.applied.borrow();
     let from = from.unwrap_or(applied + 1);
-    if from > applied && shared.is_cut_off() {
+    if from > applied && shared.tasks.health.is_cut_off() {
         return Err(status::status(Reason::NoLeader, ""));
     }
     check_not_rolled_back(shared, from)?;
     let reader = JournalReader::new(shared, origin);
-    long_answer::open(&shared.answers, origin, Kind::Subscription, async move |subscriber| {
+    long_answer::open(&shared.limits.answers, origin, Kind::Subscription, async move |subscriber| {
         tokio::select! {
             biased;
             result = stream_entries(&reader, Arc::new(encoder), from, subscriber) => result,
@@ -102,10 +102,10 @@ fn check_not_rolled_back(shared: &Shared, from: u64) -> Result<(), Status> {
     if from >= latest.begins {
         return Ok(());
     }
-    let earlier = match shared.data_dir.lock().as_ref() {
-        Some(data_dir) if from <= latest.to => Restore::read_earlier(&data_dir.path).map_err(fault_status)?,
-        _ => Vec::new(),
-    };
+    let earlier = shared.data_dir.with(|data_dir| {
+        if from <= latest.to { Restore::read_earlier(&data_dir.path) } else { Ok(Vec::new()) }
+    });
+    let earlier = earlier.transpose().map_err(fault_status)?.unwrap_or_default();
     let rollback = earlier.into_iter().chain([latest]).find(|restore| restore.has_rolled_back(from));
     let Some(Restore { to, begins }) = rollback else { return Ok(()) };
 
@@ -145,7 +145,7 @@ async fn fail_when_partitioned(shared: &Shared) -> Status {
     let mut applied = shared.applied.clone();
     let election_timeout = shared.consensus.election_timeout();
     let mut last_contact = Instant::now();
-    while !shared.is_cut_off() {
+    while !shared.tasks.health.is_cut_off() {
         // A node remembers a leader that it has lost, so only new entries and a read index prove contact.
         let has_applied = matches!(timeout(election_timeout, applied.changed()).await, Ok(Ok(())));
         if has_applied || shared.reads.read_index().await.is_ok() {

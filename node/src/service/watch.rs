@@ -6,7 +6,7 @@ use super::sender::sender_runs;
 use super::subscription::{self, StreamEncoder, transactions_of};
 use super::{Reply, fault_status};
 use crate::listener::Origin;
-use crate::shared::Shared;
+use crate::service::shared::Shared;
 use crate::trust::seal::seal_to_proto;
 use ::ledger::{Caller, Position, Stamp};
 use futures::stream::BoxStream;
@@ -14,7 +14,6 @@ use prost::Message;
 use proto::status;
 use proto::v1::{self as pb, watch_response::Kind};
 use state::batch::SealedTransactions;
-use state::miss::retry_blocking;
 use state::{JournalPage, JournalRecord, State};
 use std::sync::Arc;
 use tonic::metadata::MetadataValue;
@@ -95,11 +94,11 @@ impl WatchEncoder {
         if self.request.with_seals {
             let SealedTransactions { transactions, seals, .. } = transactions_of(record)?;
             let position = Position::first_of(record.index);
-            visible_seals = retry_blocking(|| -> Result<_, Status> {
-                let reader = state.reader().map_err(fault_status)?;
-                let may_watch = |caller: &Caller| self.viewer.may_watch(&reader, caller, position);
-                Ok(seals.iter().filter_map(|seal| seal_to_proto(seal, transactions, may_watch)).collect())
-            })?;
+            let read = state.read_blocking(|reader| {
+                let may_watch = |caller: &Caller| self.viewer.may_watch(reader, caller, position);
+                seals.iter().filter_map(|seal| seal_to_proto(seal, transactions, may_watch)).collect()
+            });
+            visible_seals = read.map_err(fault_status)?;
         }
         let stamp = Some(wire::stamp_to_proto(Stamp(record.stamp)));
         Ok(pb::Entry { index: record.index, stamp, decisions, seals: visible_seals, more: false, senders })

@@ -1,8 +1,11 @@
 //! Runs the [autopilot](crate::autopilot): samples the members while this node leads, and carries out each decision.
 
-use crate::autopilot::{Action, AutopilotSettings, History, Reports, decide};
-use crate::raft::{NodeId, RaftStatus};
-use crate::shared::{Shared, StatusDetail, until_stop};
+use super::progress::Health;
+use crate::autopilot::{Action, AutopilotSettings, AutopilotStatus, History, Reports, decide};
+use crate::health::admin_log::AdminLog;
+use crate::peers::{Peers, StatusDetail};
+use crate::raft::{Consensus, NodeId, RaftStatus};
+use parking_lot::Mutex;
 use proto::v1::Fitness;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -20,122 +23,123 @@ const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(5);
 /// The name of the autopilot in the trail.
 const TRAIL_NAME: &str = "autopilot";
 
-/// Runs until the node stops.
-pub(crate) async fn run(shared: Arc<Shared>) {
-    let rounds = async {
+/// The task that runs the autopilot.
+pub(crate) struct Autopilot {
+    pub consensus: Consensus,
+    pub peers: Arc<Peers>,
+    pub health: Arc<Health>,
+    pub admin_log: Option<Arc<AdminLog>>,
+    /// What the autopilot has done on this node, and what it cannot do.
+    pub status: Mutex<AutopilotStatus>,
+}
+
+impl Autopilot {
+    pub async fn run(self: Arc<Self>) {
         let mut history = None;
         loop {
-            sleep(sample_interval(&shared.consensus.status())).await;
-            history = sample(&shared, history).await;
-            act(&shared, history.as_ref()).await;
+            sleep(sample_interval(&self.consensus.status())).await;
+            history = self.sample(history).await;
+            self.act(history.as_ref()).await;
         }
-    };
-    tokio::select! {
-        biased;
-        () = until_stop(shared.stopping.clone()) => {}
-        () = rounds => {}
+    }
+
+    /// Adds a sample to the history. There is none unless the autopilot is on, and this node is a fit leader: an unfit one
+    /// would blame the others for its own fault.
+    async fn sample(&self, history: Option<History>) -> Option<History> {
+        let is_fit_leader = || self.consensus.leads() && self.health.fitness() == Fitness::Fit;
+        // Every node notes its role, because the next leader asks for it.
+        self.led_ago();
+        if !is_fit_leader() {
+            return None;
+        }
+        let reports = self.fetch_reports().await?;
+        let status = self.consensus.status();
+        is_fit_leader().then(|| History::after(history, Instant::now(), status, &reports, self.led_ago()))
+    }
+
+    /// Asks the voters, and the learners that may vote, for their status. None if the autopilot is off.
+    async fn fetch_reports(&self) -> Option<Reports> {
+        let status = &self.consensus.status();
+        AutopilotSettings::of(&status.members)?;
+        let reports = self.peers.call_all(|node, member| async move {
+            // A node that does not acknowledge the leader is absent anyway, and the call might wait for its timeout.
+            let is_relevant = status.voters.contains(&node) || member.eligibility.is_some();
+            if !is_relevant || !status.responsive.contains(&node) {
+                return None;
+            }
+            // With the newest digest, the response would carry the whole membership.
+            self.peers.fetch_status(node, &member, status.applied, StatusDetail::Full).await.ok()
+        });
+        Some(reports.await)
+    }
+
+    /// Decides by the history, and carries the decision out.
+    async fn act(&self, history: Option<&History>) {
+        let decision = history
+            .and_then(|history| Some(decide(&AutopilotSettings::of(&history.status().members)?, history)));
+        let decision = decision.unwrap_or_default();
+        self.report_missing_candidates(decision.without_candidate);
+        let (Some(action), Some(history)) = (decision.action, history) else { return };
+
+        // The first line stays if this node dies in the middle.
+        self.record(action, "begun");
+        let outcome = timeout(ACTION_TIMEOUT, self.execute(action, history.status())).await;
+        match outcome.unwrap_or_else(|_| Err("not decided yet".into())) {
+            Ok(outcome) => {
+                self.status.lock().count(action);
+                self.record(action, &outcome);
+            }
+            Err(why) => self.record(action, &format!("not done: {why}")),
+        }
+    }
+
+    /// Takes an action, and describes its result. A change fails if the members or the settings have changed since `observed`.
+    async fn execute(&self, action: Action, observed: &RaftStatus) -> Result<String, String> {
+        let mut voters = observed.voters.clone();
+        match action {
+            Action::HandOver { to } => {
+                let leader = self.consensus.transfer_leadership(Some(to), HAND_OVER_TIMEOUT).await?;
+                return Ok(format!("node/{leader} leads"));
+            }
+            Action::Replace { voter, learner } => {
+                voters.remove(&voter);
+                voters.insert(learner);
+            }
+            Action::Finish => {}
+        }
+        let index = self.consensus.set_voters(voters.clone(), observed).await?;
+        Ok(format!("at index {index}, the voters are {voters:?}"))
+    }
+
+    /// Raises or clears the warning, and records each voter once while it lasts.
+    fn report_missing_candidates(&self, voters: BTreeSet<NodeId>) {
+        let reported = std::mem::replace(&mut self.status.lock().without_candidate, voters.clone());
+        for voter in voters.difference(&reported) {
+            self.record(
+                format!("replace the absent voter node/{voter}"),
+                "not done: no learner can take its place",
+            );
+        }
+    }
+
+    /// Writes a line to the log and to the trail.
+    fn record(&self, action: impl ToString, outcome: &str) {
+        let action = action.to_string();
+        tracing::warn!(action, outcome, "the autopilot steps in");
+        if let Some(trail) = &self.admin_log {
+            trail.record(TRAIL_NAME, &action, outcome);
+        }
+    }
+
+    /// Notes if this node leads, and returns the time since it last lost the lead or gave it up.
+    pub fn led_ago(&self) -> Option<Duration> {
+        // The status is read under the lock, so that an older one never follows a newer one.
+        let mut autopilot = self.status.lock();
+        autopilot.observe_lead(Instant::now(), &self.consensus.status())
     }
 }
 
 fn sample_interval(status: &RaftStatus) -> Duration {
     let Some(settings) = AutopilotSettings::of(&status.members) else { return MAX_SAMPLE_INTERVAL };
     MAX_SAMPLE_INTERVAL.min(settings.replace_after.min(settings.steady_for) / MIN_SAMPLES)
-}
-
-/// Adds a sample to the history. There is none unless the autopilot is on, and this node is a fit leader: an unfit one
-/// would blame the others for its own fault.
-async fn sample(shared: &Arc<Shared>, history: Option<History>) -> Option<History> {
-    let is_fit_leader = || shared.consensus.leads() && shared.fitness() == Fitness::Fit;
-    // Every node notes its role, because the next leader asks for it.
-    shared.led_ago();
-    if !is_fit_leader() {
-        return None;
-    }
-    let reports = fetch_reports(shared).await?;
-    let status = shared.consensus.status();
-    is_fit_leader().then(|| History::after(history, Instant::now(), status, &reports, shared.led_ago()))
-}
-
-/// Asks the voters, and the learners that may vote, for their status. None if the autopilot is off.
-async fn fetch_reports(shared: &Arc<Shared>) -> Option<Reports> {
-    let status = &shared.consensus.status();
-    AutopilotSettings::of(&status.members)?;
-    let reports = shared.call_members(|shared, node, member| async move {
-        // A node that does not acknowledge the leader is absent anyway, and the call might wait for its timeout.
-        let is_relevant = status.voters.contains(&node) || member.eligibility.is_some();
-        if !is_relevant || !status.responsive.contains(&node) {
-            return None;
-        }
-        // With the newest digest, the response would carry the whole membership.
-        shared.fetch_status(node, &member, status.applied, StatusDetail::Full).await.ok()
-    });
-    Some(reports.await)
-}
-
-/// Decides by the history, and carries the decision out.
-async fn act(shared: &Shared, history: Option<&History>) {
-    let decision =
-        history.and_then(|history| Some(decide(&AutopilotSettings::of(&history.status().members)?, history)));
-    let decision = decision.unwrap_or_default();
-    report_missing_candidates(shared, decision.without_candidate);
-    let (Some(action), Some(history)) = (decision.action, history) else { return };
-
-    // The first line stays if this node dies in the middle.
-    record(shared, action, "begun");
-    let outcome = timeout(ACTION_TIMEOUT, execute(shared, action, history.status())).await;
-    match outcome.unwrap_or_else(|_| Err("not decided yet".into())) {
-        Ok(outcome) => {
-            shared.autopilot.lock().count(action);
-            record(shared, action, &outcome);
-        }
-        Err(why) => record(shared, action, &format!("not done: {why}")),
-    }
-}
-
-/// Takes an action, and describes its result. A change fails if the members or the settings have changed since `observed`.
-async fn execute(shared: &Shared, action: Action, observed: &RaftStatus) -> Result<String, String> {
-    let mut voters = observed.voters.clone();
-    match action {
-        Action::HandOver { to } => {
-            let leader = shared.consensus.transfer_leadership(Some(to), HAND_OVER_TIMEOUT).await?;
-            return Ok(format!("node/{leader} leads"));
-        }
-        Action::Replace { voter, learner } => {
-            voters.remove(&voter);
-            voters.insert(learner);
-        }
-        Action::Finish => {}
-    }
-    let index = shared.consensus.set_voters(voters.clone(), observed).await?;
-    Ok(format!("at index {index}, the voters are {voters:?}"))
-}
-
-/// Raises or clears the warning, and records each voter once while it lasts.
-fn report_missing_candidates(shared: &Shared, voters: BTreeSet<NodeId>) {
-    let reported = std::mem::replace(&mut shared.autopilot.lock().without_candidate, voters.clone());
-    for voter in voters.difference(&reported) {
-        record(
-            shared,
-            format!("replace the absent voter node/{voter}"),
-            "not done: no learner can take its place",
-        );
-    }
-}
-
-/// Writes a line to the log and to the trail.
-fn record(shared: &Shared, action: impl ToString, outcome: &str) {
-    let action = action.to_string();
-    tracing::warn!(action, outcome, "the autopilot steps in");
-    if let Some(trail) = shared.admin_log.get() {
-        trail.record(TRAIL_NAME, &action, outcome);
-    }
-}
-
-impl Shared {
-    /// Notes if this node leads, and returns the time since it last lost the lead or gave it up.
-    pub(crate) fn led_ago(&self) -> Option<Duration> {
-        // The status is read under the lock, so that an older one never follows a newer one.
-        let mut autopilot = self.autopilot.lock();
-        autopilot.observe_lead(Instant::now(), &self.consensus.status())
-    }
 }

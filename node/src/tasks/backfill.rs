@@ -5,12 +5,16 @@
 
 mod sources;
 
-use crate::shared::{Shared, until_stop};
+use super::heads::Heads;
+use crate::notary::Notary;
+use crate::peers::Peers;
+use crate::raft::Consensus;
+use crate::raft::transport::ConnectionPool;
 use host::fault::Fault;
 use sources::Sources;
-use state::{Gap, WantedGap};
+use state::{Gap, State, WantedGap};
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
@@ -30,22 +34,37 @@ const FIRST_WINDOW_ENTRIES: u64 = 16;
 /// A window has at most this many times the entries of the one before.
 const MAX_WINDOW_GROWTH: u64 = 16;
 
-/// Runs until the node stops. A write that fails stops it.
-pub(crate) async fn run(shared: Arc<Shared>) {
-    let stop = until_stop(shared.stopping.clone());
-    let backfill = Backfill { shared: &shared, window: Window::FIRST };
-    tokio::select! {
-        biased;
-        () = stop => {}
-        fault = backfill.run() => {
-            shared.state.poison(fault);
-            until_stop(shared.stopping.clone()).await;
-        }
+/// The task that fills the gaps.
+pub(crate) struct Backfill {
+    pub consensus: Consensus,
+    pub state: State,
+    pub pool: Arc<ConnectionPool>,
+    pub peers: Arc<Peers>,
+    pub notary: Arc<Notary>,
+    pub heads: Arc<Heads>,
+    /// The bytes that other nodes have sent since the start.
+    pub received_bytes: AtomicU64,
+}
+
+impl Backfill {
+    /// Runs until a write fails, which stops the node.
+    pub async fn run(self: Arc<Self>) {
+        let fault = Filler { task: &self, window: Window::FIRST }.run().await;
+        self.state.poison(fault);
+    }
+
+    /// The newest gap that this node still wants to fill, for its status. A restored ledger is not expected to have the
+    /// entries before its backup.
+    pub fn describe(&self) -> Option<String> {
+        let Gap { first, last } = self.state.wanted_journal_gaps().first()?.gap;
+        self.notary.leaf_position(last)?;
+        Some(format!("its journal lacks entries {first} to {last}, and asks the other nodes for them"))
     }
 }
 
-struct Backfill<'a> {
-    shared: &'a Arc<Shared>,
+/// The running task.
+struct Filler<'a> {
+    task: &'a Backfill,
     /// The last range that was filled.
     window: Window,
 }
@@ -70,7 +89,7 @@ impl Window {
     }
 }
 
-impl Backfill<'_> {
+impl Filler<'_> {
     async fn run(mut self) -> Fault {
         let mut backoff = POLL_INTERVAL;
         let mut next_attempt = Instant::now();
@@ -93,15 +112,15 @@ impl Backfill<'_> {
     }
 
     fn wanted_ranges(&self) -> Vec<Gap> {
-        self.shared.state.wanted_journal_gaps().iter().map(|wanted| wanted.gap).collect()
+        self.task.state.wanted_journal_gaps().iter().map(|wanted| wanted.gap).collect()
     }
 
     /// Fills the gaps until no node can help with any of them.
     async fn fill_gaps(&mut self) -> Result<(), Fault> {
-        let mut sources = Sources::find(self.shared).await;
+        let mut sources = Sources::find(self.task).await;
         let mut before = u64::MAX;
-        while has_free_space(self.shared) {
-            let gaps = self.shared.state.wanted_journal_gaps();
+        while has_free_space(&self.task.state) {
+            let gaps = self.task.state.wanted_journal_gaps();
             let Some(wanted) = gaps.into_iter().find(|wanted| wanted.gap.last < before) else { break };
             let range = self.window.next(wanted);
             match sources.first_available(range).await? {
@@ -114,7 +133,7 @@ impl Backfill<'_> {
 
     /// Writes one file with the first entries of a range. Returns false if no node has sent any.
     async fn fill_file(&mut self, sources: &mut Sources<'_>, range: Gap) -> Result<bool, Fault> {
-        let state = self.shared.state.clone();
+        let state = self.task.state.clone();
         let mut writer = host::blocking(move || state.begin_backfill(range.first)).await??;
         let mut bytes = 0;
         loop {
@@ -124,7 +143,7 @@ impl Backfill<'_> {
             let page_bytes = records.stored_bytes();
             writer = host::blocking(move || writer.append(&records).map(|()| writer)).await??;
             bytes += page_bytes;
-            self.shared.backfilled_bytes.fetch_add(page_bytes, Ordering::Relaxed);
+            self.task.received_bytes.fetch_add(page_bytes, Ordering::Relaxed);
             sleep(rest_after(page_bytes, started.elapsed())).await;
             if writer.room() == 0 || writer.next_index() > range.last {
                 break;
@@ -148,21 +167,11 @@ fn rest_after(bytes: u64, took: Duration) -> Duration {
 }
 
 /// False if more history would endanger the node, which stops when its disk is full.
-fn has_free_space(shared: &Shared) -> bool {
+fn has_free_space(state: &State) -> bool {
     let is_short = |disk: rustix::fs::StatVfs| {
         disk.f_bavail < (RESERVED_BYTES / disk.f_frsize.max(1)).min(disk.f_blocks / 10)
     };
-    host::is_simulated() || !rustix::fs::statvfs(shared.state.dir()).is_ok_and(is_short)
-}
-
-impl Shared {
-    /// The newest gap that this node still wants to fill, for its status. A restored ledger is not expected to have the
-    /// entries before its backup.
-    pub(crate) fn describe_backfill(&self) -> Option<String> {
-        let Gap { first, last } = self.state.wanted_journal_gaps().first()?.gap;
-        self.notary.leaf_position(last)?;
-        Some(format!("its journal lacks entries {first} to {last}, and asks the other nodes for them"))
-    }
+    host::is_simulated() || !rustix::fs::statvfs(state.dir()).is_ok_and(is_short)
 }
 
 #[cfg(test)]

@@ -7,10 +7,10 @@
 //! If another node has signed another root for the same size, both heads are evidence. The first entry that
 //! differs is then found by comparing the roots of smaller trees.
 
-use crate::notary::{Comparison, MissingLeaves, OwnHead, TreeEnds, compare, root_of_ends};
-use crate::raft::transport::TrafficClass;
-use crate::raft::{Member, NodeId};
-use crate::shared::{Shared, until_stop};
+use crate::notary::{Comparison, MissingLeaves, Notary, OwnHead, TreeEnds, compare, root_of_ends};
+use crate::peers::Peers;
+use crate::raft::transport::{ConnectionPool, TrafficClass};
+use crate::raft::{Consensus, Member, NodeId};
 use bytes::Bytes;
 use client::proof::tree::TreeHash;
 use client::proof::{SignedHead, WitnessKey, WitnessPolicy};
@@ -19,6 +19,7 @@ use proto::v1 as pb;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
 /// The delay at the end of the journal, so that many entries are hashed at once.
@@ -35,146 +36,158 @@ const SIGN_TIMEOUT: Duration = Duration::from_secs(1);
 /// The maximum number of attempts to get enough signatures.
 const MAX_ATTEMPTS: usize = 3;
 
-/// Keeps the tree up to date until the node stops.
-pub(crate) async fn run(shared: Arc<Shared>) {
-    tokio::select! {
-        biased;
-        () = until_stop(shared.stopping.clone()) => {}
-        () = follow_journal(&shared) => {}
-        () = sign_regularly(&shared) => {}
-        () = follow_majority(&shared) => {}
-    }
+/// The task that keeps the tree, and the collector of signatures.
+pub(crate) struct Heads {
+    pub consensus: Consensus,
+    pub pool: Arc<ConnectionPool>,
+    pub peers: Arc<Peers>,
+    pub notary: Arc<Notary>,
+    pub applied: watch::Receiver<u64>,
 }
 
-/// Adds the entries of the journal to the tree, a page at a time.
-async fn follow_journal(shared: &Arc<Shared>) {
-    let notary = &shared.notary;
-    let mut applied = shared.applied.clone();
-    // The size of the tree at the end of the last gap that it has met.
-    let mut gap_end = 0;
-    loop {
-        let reached = *applied.borrow_and_update();
-        let Some(cluster) = shared.pool.cluster().filter(|_| reached > 0) else {
-            // The channel closes when consensus has stopped.
-            if applied.changed().await.is_err() {
-                return;
+impl Heads {
+    /// Keeps the tree up to date until consensus stops.
+    pub async fn run(self: Arc<Self>) {
+        tokio::select! {
+            biased;
+            () = self.follow_journal() => {}
+            () = self.sign_regularly() => {}
+            () = self.follow_majority() => {}
+        }
+    }
+
+    /// Adds the entries of the journal to the tree, a page at a time.
+    async fn follow_journal(&self) {
+        let notary = &self.notary;
+        let mut applied = self.applied.clone();
+        // The size of the tree at the end of the last gap that it has met.
+        let mut gap_end = 0;
+        loop {
+            let reached = *applied.borrow_and_update();
+            let Some(cluster) = self.pool.cluster().filter(|_| reached > 0) else {
+                // The channel closes when consensus has stopped.
+                if applied.changed().await.is_err() {
+                    return;
+                }
+                continue;
+            };
+
+            // `Ok(false)` says that the journal has a gap, which the other nodes could not fill yet.
+            let from = notary.next_index();
+            let result = match notary.append_page(cluster).await {
+                Ok(None) => Ok(true),
+                Ok(Some(missing)) => {
+                    gap_end = missing.size;
+                    self.bridge_gap(missing).await
+                }
+                Err(fault) => Err(fault),
+            };
+            notary.set_error(result.as_ref().err());
+            match result {
+                // The tree stays stuck while the backfill fills its gap. Otherwise the backfill would pause after each file.
+                Ok(true) if notary.size() < gap_end => {}
+                Ok(true) => notary.record_attempt(true),
+                Ok(false) | Err(_) => notary.record_attempt(false),
             }
-            continue;
+            if result.is_err() {
+                notary.close().await;
+            }
+
+            match result {
+                // More pages are waiting. A delay after each would limit the speed, however many cores are idle.
+                Ok(true) if (from + 1..=reached).contains(&notary.next_index()) => {}
+                Ok(true) => sleep(BATCH_DELAY).await,
+                Ok(false) | Err(_) => sleep(RETRY_INTERVAL).await,
+            }
+
+            // Waits for a new entry. The timeout notices a damaged tree, which must be built again even without one.
+            while notary.next_index() > *applied.borrow() {
+                if let Ok(Err(_)) = timeout(RETRY_INTERVAL, applied.changed()).await {
+                    return;
+                }
+            }
+        }
+    }
+
+    /// On the leader: collects signatures at intervals, if the tree has grown.
+    async fn sign_regularly(&self) {
+        let mut last = 0;
+        loop {
+            sleep(HEAD_INTERVAL).await;
+            let size = self.notary.size();
+            if self.consensus.leads() && size > last {
+                last = size;
+                if self.signed_head(size).await.is_none() {
+                    tracing::warn!(size, "too few nodes sign the history of the ledger");
+                }
+            }
+        }
+    }
+
+    /// Lets this node sign again once most voters have signed the entries whose seals it refuses. It may lack the authority that
+    /// has issued their certificates at the time.
+    async fn follow_majority(&self) {
+        let notary = &self.notary;
+        loop {
+            sleep(DOUBT_INTERVAL).await;
+            if !notary.doubts() {
+                continue;
+            }
+            let size = notary.size();
+            let voters = self.consensus.status().voters;
+            let mut votes = 0;
+            for (node, OwnHead { signed: SignedHead { head, .. }, .. }) in self.fetch_heads(size).await {
+                notary.wait_for_size(head.size).await;
+                let is_same = head.size >= size && notary.root(head.size).await == Some(head.root);
+                votes += usize::from(is_same && voters.contains(&node));
+            }
+            if votes > voters.len() / 2 {
+                notary.trust_leaves(size);
+            }
+        }
+    }
+
+    /// Fetches the hashes of entries that this node's journal lacks. A majority of the voters must agree on them, because
+    /// this node cannot verify them. Returns false if there is no such majority, or if they contradict its own history.
+    async fn bridge_gap(&self, MissingLeaves { size, signed }: MissingLeaves) -> Result<bool, Fault> {
+        let status = self.consensus.status();
+        let others = status.voters.iter().filter(|voter| **voter != status.node).count();
+        let needed = (status.voters.len() / 2 + 1).min(others.max(1));
+        let responses = self.peers.call_all(|node, member| async move {
+            timeout(SIGN_TIMEOUT, self.fetch_tree_ends(node, &member, size, signed)).await.ok()?
+        });
+
+        let mut tally: Vec<(TreeEnds, usize)> = Vec::new();
+        for (node, ends) in responses.await {
+            if !status.voters.contains(&node) {
+                continue;
+            }
+            match tally.iter_mut().find(|(known, _)| *known == ends) {
+                Some((_, count)) => *count += 1,
+                None => tally.push((ends, 1)),
+            }
+        }
+        let Some((ends, _)) = tally.into_iter().find(|(_, count)| *count >= needed) else {
+            tracing::info!(
+                size,
+                needed,
+                "too few nodes know the hashes of the entries that are missing here"
+            );
+            return Ok(false);
         };
 
-        // `Ok(false)` says that the journal has a gap, which the other nodes could not fill yet.
-        let from = notary.next_index();
-        let result = match notary.append_page(cluster).await {
-            Ok(None) => Ok(true),
-            Ok(Some(missing)) => {
-                gap_end = missing.size;
-                bridge_gap(shared, missing).await
-            }
-            Err(fault) => Err(fault),
-        };
-        notary.set_error(result.as_ref().err());
-        match result {
-            // The tree stays stuck while the backfill fills its gap. Otherwise the backfill would pause after each file.
-            Ok(true) if notary.size() < gap_end => {}
-            Ok(true) => notary.record_attempt(true),
-            Ok(false) | Err(_) => notary.record_attempt(false),
+        let continues = self.notary.continue_at(size, ends).await?;
+        if !continues {
+            tracing::error!(
+                size,
+                "the other nodes' history does not continue the one that this node has signed"
+            );
         }
-        if result.is_err() {
-            notary.close().await;
-        }
-
-        match result {
-            // More pages are waiting. A delay after each would limit the speed, however many cores are idle.
-            Ok(true) if (from + 1..=reached).contains(&notary.next_index()) => {}
-            Ok(true) => sleep(BATCH_DELAY).await,
-            Ok(false) | Err(_) => sleep(RETRY_INTERVAL).await,
-        }
-
-        // Waits for a new entry. The timeout notices a damaged tree, which must be built again even without one.
-        while notary.next_index() > *applied.borrow() {
-            if let Ok(Err(_)) = timeout(RETRY_INTERVAL, applied.changed()).await {
-                return;
-            }
-        }
+        Ok(continues)
     }
-}
 
-/// On the leader: collects signatures at intervals, if the tree has grown.
-async fn sign_regularly(shared: &Arc<Shared>) {
-    let mut last = 0;
-    loop {
-        sleep(HEAD_INTERVAL).await;
-        let size = shared.notary.size();
-        if shared.consensus.leads() && size > last {
-            last = size;
-            if shared.signed_head(size).await.is_none() {
-                tracing::warn!(size, "too few nodes sign the history of the ledger");
-            }
-        }
-    }
-}
-
-/// Lets this node sign again once most voters have signed the entries whose seals it refuses. It may lack the authority that
-/// has issued their certificates at the time.
-async fn follow_majority(shared: &Arc<Shared>) {
-    let notary = &shared.notary;
-    loop {
-        sleep(DOUBT_INTERVAL).await;
-        if !notary.doubts() {
-            continue;
-        }
-        let size = notary.size();
-        let voters = shared.consensus.status().voters;
-        let mut votes = 0;
-        for (node, OwnHead { signed: SignedHead { head, .. }, .. }) in shared.fetch_heads(size).await {
-            notary.wait_for_size(head.size).await;
-            let is_same = head.size >= size && notary.root(head.size).await == Some(head.root);
-            votes += usize::from(is_same && voters.contains(&node));
-        }
-        if votes > voters.len() / 2 {
-            notary.trust_leaves(size);
-        }
-    }
-}
-
-/// Fetches the hashes of entries that this node's journal lacks. A majority of the voters must agree on them, because
-/// this node cannot verify them. Returns false if there is no such majority, or if they contradict its own history.
-async fn bridge_gap(
-    shared: &Arc<Shared>,
-    MissingLeaves { size, signed }: MissingLeaves,
-) -> Result<bool, Fault> {
-    let status = shared.consensus.status();
-    let others = status.voters.iter().filter(|voter| **voter != status.node).count();
-    let needed = (status.voters.len() / 2 + 1).min(others.max(1));
-    let responses = shared.call_members(|shared, node, member| async move {
-        timeout(SIGN_TIMEOUT, shared.fetch_tree_ends(node, &member, size, signed)).await.ok()?
-    });
-
-    let mut tally: Vec<(TreeEnds, usize)> = Vec::new();
-    for (node, ends) in responses.await {
-        if !status.voters.contains(&node) {
-            continue;
-        }
-        match tally.iter_mut().find(|(known, _)| *known == ends) {
-            Some((_, count)) => *count += 1,
-            None => tally.push((ends, 1)),
-        }
-    }
-    let Some((ends, _)) = tally.into_iter().find(|(_, count)| *count >= needed) else {
-        tracing::info!(size, needed, "too few nodes know the hashes of the entries that are missing here");
-        return Ok(false);
-    };
-
-    let continues = shared.notary.continue_at(size, ends).await?;
-    if !continues {
-        tracing::error!(size, "the other nodes' history does not continue the one that this node has signed");
-    }
-    Ok(continues)
-}
-
-impl Shared {
     /// Asks a node for the hashes with which a tree of this size continues.
-    pub(super) async fn fetch_tree_ends(
+    pub async fn fetch_tree_ends(
         &self,
         node: NodeId,
         member: &Member,
@@ -194,10 +207,10 @@ impl Shared {
     }
 
     /// Asks all other members for their heads over this many leaves, and notes their keys.
-    async fn fetch_heads(self: &Arc<Self>, size: u64) -> BTreeMap<NodeId, OwnHead> {
-        let heads = self.call_members(|shared, node, member| async move {
-            let mut client = shared.pool.client(node, &member, TrafficClass::Control).ok()?;
-            let request = pb::SignHeadRequest { header: Some(shared.pool.header(node, &member)), size };
+    async fn fetch_heads(&self, size: u64) -> BTreeMap<NodeId, OwnHead> {
+        let heads = self.peers.call_all(|node, member| async move {
+            let mut client = self.pool.client(node, &member, TrafficClass::Control).ok()?;
+            let request = pb::SignHeadRequest { header: Some(self.pool.header(node, &member)), size };
             let reply = timeout(SIGN_TIMEOUT, client.sign_head(request)).await.ok()?.ok()?.into_inner();
             Some(OwnHead { signed: reply.head.parse().ok()?, key: reply.key })
         });
@@ -210,7 +223,7 @@ impl Shared {
 
     /// The witnesses whose signatures count, as this node knows them. None if it does not know the key of a
     /// member.
-    pub(crate) async fn witnesses(self: &Arc<Self>) -> Option<String> {
+    pub async fn witnesses(&self) -> Option<String> {
         let own = self.notary.key().await.ok()??.parse().ok()?;
         self.notary.keys.lock().insert(self.pool.node(), own);
         let members = self.consensus.status().members;
@@ -224,7 +237,7 @@ impl Shared {
 
     /// Finds, by bisection, the first log index at which the history of a node differs from ours. `size` is the number
     /// of leaves in a tree that differs. If the node does not help, this is the last index of that tree.
-    async fn first_difference(self: &Arc<Self>, node: NodeId, size: u64) -> u64 {
+    async fn first_difference(&self, node: NodeId, size: u64) -> u64 {
         let member = self.consensus.status().members.remove(&node);
         let mut same = 0;
         let mut different = size;
@@ -241,7 +254,7 @@ impl Shared {
     }
 
     /// A head over at least this many leaves, signed by a majority of the voters. None if too few sign it.
-    pub(crate) async fn signed_head(self: &Arc<Self>, size: u64) -> Option<SignedHead> {
+    pub async fn signed_head(&self, size: u64) -> Option<SignedHead> {
         // One collection serves all who wait for it.
         let mut collected = self.notary.collected.lock().await;
         if let Some(head) = collected.as_ref().filter(|signed| signed.head.size >= size) {

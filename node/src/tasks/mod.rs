@@ -1,9 +1,9 @@
-//! The background tasks of a node.
+//! The background tasks of a node. Each is a struct whose fields are all that it uses. `server/wiring.rs` starts them.
 //!
-//! * [`tick`] proposes an entry when something in the ledger has expired.
+//! * `tick` proposes an entry when something in the ledger has expired.
 //! * `restrictions` records revocations and the like in the ledger.
 //! * `heads` collects the signatures of all nodes over the ledger's history (signed tree heads).
-//! * [`divergence`] compares digests with the other nodes.
+//! * `gossip` compares digests with the other nodes, and learns their revocation lists and times of backups.
 //! * `promise_check` stops a node that has lost a vote or an acknowledged entry.
 //! * `progress` samples the node's work for its health check. `survey` inspects its disk and its ledger for the status.
 //! * `autopilot` replaces absent voters, and returns the lead to preferred nodes.
@@ -14,13 +14,29 @@
 
 pub(crate) mod autopilot;
 pub(crate) mod backfill;
-pub mod divergence;
+pub(crate) mod gossip;
 pub(crate) mod heads;
+mod own_transaction;
 pub(crate) mod progress;
 pub(crate) mod promise_check;
 pub(crate) mod restrictions;
 pub(crate) mod scrub;
 pub(crate) mod survey;
-pub mod tick;
+pub(crate) mod tick;
 pub(crate) mod trail;
 pub(crate) mod warnings;
+
+use std::sync::Arc;
+
+/// The tasks that the services ask for something.
+pub(crate) struct Tasks {
+    pub autopilot: Arc<autopilot::Autopilot>,
+    pub backfill: Arc<backfill::Backfill>,
+    pub heads: Arc<heads::Heads>,
+    pub health: Arc<progress::Health>,
+    pub promise_check: Arc<promise_check::PromiseCheck>,
+    pub restrictions: Arc<restrictions::Restrictions>,
+    pub scrub: Arc<scrub::Scrub>,
+    pub surveyor: Arc<survey::Surveyor>,
+    pub warnings: Arc<warnings::Warnings>,
+}

@@ -1,98 +1,116 @@
 //! Samples this node's progress for its health check. [`fitness`] makes the verdict from the samples.
 
-use super::survey;
-use crate::health::fitness::{self, Facts, SAMPLE_INTERVAL, StallDetector};
+use crate::health::fitness::{self, Facts, Progress, SAMPLE_INTERVAL, StallDetector};
+use crate::health::last_survey::Surveys;
+use crate::peers::{CALL_INTERVAL, Peers};
 use crate::raft::consensus::Role;
-use crate::raft::{NodeId, RaftStatus, clocks};
-use crate::shared::{Shared, until_stop};
+use crate::raft::transport::ConnectionPool;
+use crate::raft::{Consensus, NodeId, RaftStatus, SnapshotProgress, clocks};
+use crate::read::Reads;
 use proto::v1::{Fitness, Margin};
+use state::State;
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
+use tokio::sync::watch;
 use tokio::time::sleep;
 
 /// The interval at which the leader is asked for a read index.
 const PROBE_INTERVAL: Duration = Duration::from_secs(3);
 /// The interval of retries after a failed request.
 const RETRY_INTERVAL: Duration = Duration::from_millis(20);
-/// The time in which each voter calls all others, to compare clocks.
-const CALL_INTERVAL: Duration = Duration::from_secs(3);
 
-/// Runs until the node stops. It needs a task of its own, which never waits for the state.
-pub(crate) async fn run(shared: Arc<Shared>) {
-    let samples = async {
-        loop {
-            sleep(SAMPLE_INTERVAL).await;
-            sample(&shared);
-        }
-    };
-    tokio::select! {
-        biased;
-        () = until_stop(shared.stopping.clone()) => {}
-        never = probe_leader(&shared) => match never {},
-        never = survey::run(&shared) => match never {},
-        () = samples => {}
-    }
+/// The health check of this node.
+pub(crate) struct Health {
+    pub consensus: Consensus,
+    pub state: State,
+    pub pool: Arc<ConnectionPool>,
+    pub peers: Arc<Peers>,
+    pub reads: Reads,
+    pub applied: watch::Receiver<u64>,
+    pub promises_checked: watch::Receiver<bool>,
+    /// The progress of an incoming snapshot.
+    pub snapshot_progress: SnapshotProgress,
+    pub surveys: Surveys,
+    /// The samples.
+    pub progress: Progress,
 }
 
-/// Asks the leader for a read index at intervals. A node remembers a leader that it has lost, so only a response
-/// proves that there is one.
-async fn probe_leader(shared: &Shared) -> Infallible {
-    let progress = &shared.progress;
-    loop {
-        progress.is_read_index_pending.store(true, Relaxed);
-        match shared.reads.read_index().await {
-            Ok(index) => {
-                progress.committed.store(index, Relaxed);
-                progress.is_read_index_pending.store(false, Relaxed);
-                progress.stalls.lock().read_index = StallDetector::default();
-                sleep(PROBE_INTERVAL).await;
+impl Health {
+    /// Takes samples for ever. It needs a task of its own, which never waits for the state.
+    pub async fn run(self: Arc<Self>) {
+        let samples = async {
+            loop {
+                sleep(SAMPLE_INTERVAL).await;
+                self.sample();
             }
-            Err(_) => sleep(RETRY_INTERVAL).await,
+        };
+        tokio::select! {
+            biased;
+            never = self.probe_leader() => match never {},
+            () = samples => {}
         }
     }
-}
 
-fn sample(shared: &Shared) {
-    let consensus = &shared.consensus;
-    let progress = &shared.progress;
-    let status = consensus.status();
-    let applied = *shared.applied.borrow();
-    let committed = status.committed.max(progress.committed.load(Relaxed));
-    let leads = status.role == Role::Leader;
+    /// Asks the leader for a read index at intervals. A node remembers a leader that it has lost, so only a response
+    /// proves that there is one.
+    async fn probe_leader(&self) -> Infallible {
+        let progress = &self.progress;
+        loop {
+            progress.is_read_index_pending.store(true, Relaxed);
+            match self.reads.read_index().await {
+                Ok(index) => {
+                    progress.committed.store(index, Relaxed);
+                    progress.is_read_index_pending.store(false, Relaxed);
+                    progress.stalls.lock().read_index = StallDetector::default();
+                    sleep(PROBE_INTERVAL).await;
+                }
+                Err(_) => sleep(RETRY_INTERVAL).await,
+            }
+        }
+    }
 
-    let leader_verdict = match status.leader {
-        Some(leader) if !leads => Some(progress.peer_verdicts.fitness(leader)),
-        _ => None,
-    };
-    let is_leader_stalled = matches!(leader_verdict, Some(Fitness::NotApplying | Fitness::NotDeciding));
+    fn sample(&self) {
+        let consensus = &self.consensus;
+        let progress = &self.progress;
+        let status = consensus.status();
+        let applied = *self.applied.borrow();
+        let committed = status.committed.max(progress.committed.load(Relaxed));
+        let leads = status.role == Role::Leader;
 
-    let has_called =
-        |voter: NodeId| consensus.last_call(voter).is_some_and(|at| at.elapsed() < CALL_INTERVAL);
-    let callers = status.voters.iter().filter(|voter| **voter == status.node || has_called(**voter));
-    let is_called = callers.count() * 2 > status.voters.len();
+        let leader_verdict = match status.leader {
+            Some(leader) if !leads => Some(self.peers.verdicts.fitness(leader)),
+            _ => None,
+        };
+        let is_leader_stalled = matches!(leader_verdict, Some(Fitness::NotApplying | Fitness::NotDeciding));
 
-    let is_undecided = status.last_log > committed || clocks::is_skewed(consensus.clock_skew_ms());
-    let syncs = consensus.sync_progress();
-    let reads = shared.state.read_metrics();
-    let surveys = shared.surveys.progress();
+        let has_called =
+            |voter: NodeId| consensus.last_call(voter).is_some_and(|at| at.elapsed() < CALL_INTERVAL);
+        let callers = status.voters.iter().filter(|voter| **voter == status.node || has_called(**voter));
+        let is_called = callers.count() * 2 > status.voters.len();
 
-    let mut stalls = progress.stalls.lock();
-    stalls.read_index.sample(progress.is_read_index_pending.load(Relaxed) && !status.members.is_empty(), 0);
-    stalls.leader.sample(is_leader_stalled, status.term);
-    stalls.inbound_calls.sample(status.voters.contains(&status.node) && !is_called, 0);
-    stalls.apply.sample(applied < committed, applied);
-    stalls.commit.sample(leads && is_undecided, committed);
-    stalls.sync.sample(syncs.is_pending, syncs.finished);
-    stalls.read.sample(reads.is_reading(), reads.ended());
-    stalls.survey.sample(surveys.is_pending, surveys.finished);
-    stalls.tenure.sample(leads, status.term);
-}
+        let is_undecided = status.last_log > committed || clocks::is_skewed(consensus.clock_skew_ms());
+        let syncs = consensus.sync_progress();
+        let reads = self.state.read_metrics();
+        let surveys = self.surveys.progress();
 
-impl Shared {
+        let mut stalls = progress.stalls.lock();
+        stalls
+            .read_index
+            .sample(progress.is_read_index_pending.load(Relaxed) && !status.members.is_empty(), 0);
+        stalls.leader.sample(is_leader_stalled, status.term);
+        stalls.inbound_calls.sample(status.voters.contains(&status.node) && !is_called, 0);
+        stalls.apply.sample(applied < committed, applied);
+        stalls.commit.sample(leads && is_undecided, committed);
+        stalls.sync.sample(syncs.is_pending, syncs.finished);
+        stalls.read.sample(reads.is_reading(), reads.ended());
+        stalls.survey.sample(surveys.is_pending, surveys.finished);
+        stalls.tenure.sample(leads, status.term);
+    }
+
     /// The verdict of this node on itself. A node without a cluster has none.
-    pub(crate) fn fitness(&self) -> Fitness {
+    pub fn fitness(&self) -> Fitness {
         if self.pool.cluster().is_none() {
             return Fitness::Unspecified;
         }
@@ -108,7 +126,7 @@ impl Shared {
     }
 
     /// True if no leader has answered this node for long.
-    pub(crate) fn is_cut_off(&self) -> bool {
+    pub fn is_cut_off(&self) -> bool {
         self.progress.stalls.lock().is_cut_off(self.election_time())
     }
 
@@ -118,7 +136,7 @@ impl Shared {
     }
 
     /// On the leader: the voters that are unresponsive, or lack much of its log.
-    pub(crate) fn lagging_voters(&self, status: &RaftStatus) -> Vec<NodeId> {
+    pub fn lagging_voters(&self, status: &RaftStatus) -> Vec<NodeId> {
         let is_settled = status.role == Role::Leader && self.progress.stalls.lock().is_settled();
         if !is_settled {
             return Vec::new();
@@ -127,24 +145,17 @@ impl Shared {
     }
 
     /// The number of voters that may still fail, by the verdicts that they have reported lately.
-    pub(crate) fn margin(&self, status: &RaftStatus) -> Margin {
+    pub fn margin(&self, status: &RaftStatus) -> Margin {
         let lagging = self.lagging_voters(status);
         let verdict_of = |node: &NodeId| {
-            fitness::with_leader_view(self.progress.peer_verdicts.fitness(*node), lagging.contains(node))
+            fitness::with_leader_view(self.peers.verdicts.fitness(*node), lagging.contains(node))
         };
         let responds = |node: &&NodeId| match status.role {
             Role::Leader => status.responsive.contains(node),
-            _ => self.progress.peer_verdicts.failing_since(**node).is_none(),
+            _ => self.peers.verdicts.failing_since(**node).is_none(),
         };
         let others = status.voters.iter().filter(responds).map(|node| (*node, verdict_of(node)));
         let verdicts = others.chain([(status.node, self.fitness())]).collect();
         fitness::margin(&status.voters, &verdicts, status.leader)
-    }
-
-    /// True if calls to a node fail although it runs, because it has called this node since they began to fail.
-    pub(crate) fn is_link_one_way(&self, node: NodeId) -> bool {
-        let Some(last_call) = self.consensus.last_call(node) else { return false };
-        let Some(failing_since) = self.progress.peer_verdicts.failing_since(node) else { return false };
-        last_call > failing_since && last_call.elapsed() < CALL_INTERVAL
     }
 }

@@ -7,7 +7,9 @@
 //! This file also marks the data directory when the node was removed, and when a copy has caught up.
 
 use crate::offline::data_dir::{DataDir, replacement_hint};
-use crate::shared::{NEWEST_DIGEST, Shared, StatusDetail};
+use crate::offline::held_dir::HeldDir;
+use crate::peers::{Peers, StatusDetail};
+use crate::raft::Consensus;
 use host::cause;
 use host::fault::Fault;
 use proto::status;
@@ -15,7 +17,7 @@ use proto::v1::Reason;
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 use tokio::time::timeout;
 use tonic::Status;
 
@@ -32,35 +34,103 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// The interval at which `VERSION` is written again, so that older backups of the directory are recognized.
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(3600);
 
-/// Asks the members at the start and after each suspicion. `checked` is true while this node may take
-/// part in consensus. Returns a fault if the node has lost a promise.
-pub(crate) async fn run(shared: Arc<Shared>, checked: watch::Sender<bool>) -> Fault {
-    let mut quiet_period = Duration::ZERO;
-    loop {
-        if let Some(fault) = forgotten_promise(&shared).await {
-            return fault;
+/// The task that checks the promises of this node.
+pub(crate) struct PromiseCheck {
+    pub consensus: Consensus,
+    pub peers: Arc<Peers>,
+    pub data_dir: HeldDir,
+    /// Raises a suspicion.
+    pub recheck: Notify,
+}
+
+impl PromiseCheck {
+    /// Asks the members at the start and after each suspicion. `checked` is true while this node may take
+    /// part in consensus. Returns a fault if the node has lost a promise.
+    pub async fn run(&self, checked: watch::Sender<bool>) -> Fault {
+        let mut quiet_period = Duration::ZERO;
+        loop {
+            if let Some(fault) = self.forgotten_promise().await {
+                return fault;
+            }
+            if self.consensus.is_vote_floor_unknown() && !self.consensus.find_vote_floor().await {
+                tokio::time::sleep(POLL_INTERVAL).await;
+                continue;
+            }
+
+            let wait_for_suspicion = |duration| timeout(duration, self.recheck.notified());
+            let is_suspected_again = wait_for_suspicion(quiet_period).await.is_ok();
+            quiet_period = SUSPICION_PERIOD;
+            if is_suspected_again {
+                continue;
+            }
+
+            // The node takes part until the next suspicion.
+            checked.send_replace(true);
+            self.catch_up().await;
+            self.consensus.allow_elections(true);
+            while wait_for_suspicion(RENEWAL_INTERVAL).await.is_err() {
+                self.with_data_dir(DataDir::rewrite_version).await;
+            }
+            self.consensus.allow_elections(false);
+            checked.send_replace(false);
         }
-        if shared.consensus.is_vote_floor_unknown() && !shared.consensus.find_vote_floor().await {
+    }
+
+    /// Waits until a node whose data directory is a copy has caught up. Until then, it does not campaign.
+    async fn catch_up(&self) {
+        if !self.data_dir.is_copy() {
+            return;
+        }
+        while self.consensus.is_below_vote_floor() {
             tokio::time::sleep(POLL_INTERVAL).await;
-            continue;
         }
+        tracing::info!("this node's disk came back from a copy, and the node has caught up: it votes again");
+        self.with_data_dir(DataDir::set_caught_up).await;
+    }
 
-        let wait_for_suspicion = |duration| timeout(duration, shared.recheck_promises.notified());
-        let is_suspected_again = wait_for_suspicion(quiet_period).await.is_ok();
-        quiet_period = SUSPICION_PERIOD;
-        if is_suspected_again {
-            continue;
+    /// Changes a file of the data directory. An error is only logged. Until a later change succeeds, a copy of the
+    /// directory may then be taken for the original, or the other way round.
+    async fn with_data_dir(&self, change: fn(&DataDir) -> Result<(), Fault>) {
+        let data_dir = self.data_dir.clone();
+        let change = move || data_dir.with(change).unwrap_or(Ok(()));
+        if let Err(fault) = host::blocking(change).await.unwrap_or_else(|error| Err(error.into())) {
+            tracing::warn!(%fault, "the data directory is not marked");
         }
+    }
 
-        // The node takes part until the next suspicion.
-        checked.send_replace(true);
-        catch_up(&shared).await;
-        shared.consensus.allow_elections(true);
-        while wait_for_suspicion(RENEWAL_INTERVAL).await.is_err() {
-            with_data_dir(&shared, DataDir::rewrite_version).await;
-        }
-        shared.consensus.allow_elections(false);
-        checked.send_replace(false);
+    /// Remembers that this node was removed from its cluster, once the others have said so.
+    pub async fn record_removal(&self) -> Infallible {
+        let mut removed = self.consensus.removed.subscribe();
+        // The sender is in `consensus`, so the channel stays open.
+        removed.wait_for(|removed| *removed).await.ok();
+        tracing::warn!("this node was removed from the cluster: {}", cause::REMOVED.hint);
+        self.with_data_dir(DataDir::set_removed).await;
+        std::future::pending().await
+    }
+
+    /// Returns a fault if a member knows a promise that this node has forgotten.
+    async fn forgotten_promise(&self) -> Option<Fault> {
+        let statuses = self.peers.statuses(StatusDetail::Short).await;
+        let mut promises = statuses.into_values().filter_map(|status| status.header?.promise);
+        let forgotten = promises.find(|promise| !self.consensus.keeps_promise(promise))?;
+        let lost = match forgotten.last {
+            Some(last) => format!("entry {} of term {}, which it acknowledged", last.index, last.term),
+            None => format!("its vote in term {}", forgotten.term),
+        };
+        Some(self.wrong_directory(format!("it is older than the last promise of the node: it lacks {lost}")))
+    }
+
+    /// The fault of a node whose data directory is not the one in the membership.
+    pub fn other_directory(&self) -> Fault {
+        let what = "it is new, but the node is a member with another one, which has its vote and its log";
+        self.wrong_directory(what.into())
+    }
+
+    fn wrong_directory(&self, what: String) -> Fault {
+        let path = self.data_dir.with(|dir| dir.path.clone()).unwrap_or_default();
+        let replacement = replacement_hint(self.consensus.status().node);
+        let hint = format!("mount the newest data directory of this node; if it is lost: {replacement}");
+        Fault::WrongDirectory { path, what, hint }
     }
 }
 
@@ -71,64 +141,6 @@ pub(crate) async fn wait_until_checked(mut checked: watch::Receiver<bool>) -> Re
         Ok(_) => Ok(()),
         Err(_) => Err(status::status(Reason::NodeStopping, "")),
     }
-}
-
-/// Waits until a node whose data directory is a copy has caught up. Until then, it does not campaign.
-async fn catch_up(shared: &Arc<Shared>) {
-    if !shared.is_copy() {
-        return;
-    }
-    while shared.consensus.is_below_vote_floor() {
-        tokio::time::sleep(POLL_INTERVAL).await;
-    }
-    tracing::info!("this node's disk came back from a copy, and the node has caught up: it votes again");
-    with_data_dir(shared, DataDir::set_caught_up).await;
-}
-
-/// Changes a file of the data directory. An error is only logged. Until a later change succeeds, a copy of the
-/// directory may then be taken for the original, or the other way round.
-async fn with_data_dir(shared: &Arc<Shared>, change: fn(&DataDir) -> Result<(), Fault>) {
-    let cloned = shared.clone();
-    let change = move || cloned.data_dir.lock().as_ref().map_or(Ok(()), change);
-    if let Err(fault) = host::blocking(change).await.unwrap_or_else(|error| Err(error.into())) {
-        tracing::warn!(%fault, "the data directory is not marked");
-    }
-}
-
-/// Remembers that this node was removed from its cluster, once the others have said so.
-pub(crate) async fn record_removal(shared: Arc<Shared>) -> Infallible {
-    let mut removed = shared.consensus.removed.subscribe();
-    // The sender is in `shared`, so the channel stays open.
-    removed.wait_for(|removed| *removed).await.ok();
-    tracing::warn!("this node was removed from the cluster: {}", cause::REMOVED.hint);
-    with_data_dir(&shared, DataDir::set_removed).await;
-    std::future::pending().await
-}
-
-/// Returns a fault if a member knows a promise that this node has forgotten.
-async fn forgotten_promise(shared: &Arc<Shared>) -> Option<Fault> {
-    let promises = shared.call_members(|shared, node, member| async move {
-        shared.fetch_status(node, &member, NEWEST_DIGEST, StatusDetail::Short).await.ok()?.header?.promise
-    });
-    let forgotten = promises.await.into_values().find(|promise| !shared.consensus.keeps_promise(promise))?;
-    let lost = match forgotten.last {
-        Some(last) => format!("entry {} of term {}, which it acknowledged", last.index, last.term),
-        None => format!("its vote in term {}", forgotten.term),
-    };
-    Some(wrong_directory(shared, format!("it is older than the last promise of the node: it lacks {lost}")))
-}
-
-/// The fault of a node whose data directory is not the one in the membership.
-pub(crate) fn other_directory(shared: &Shared) -> Fault {
-    let what = "it is new, but the node is a member with another one, which has its vote and its log";
-    wrong_directory(shared, what.into())
-}
-
-fn wrong_directory(shared: &Shared, what: String) -> Fault {
-    let path = shared.data_dir.lock().as_ref().map(|dir| dir.path.clone()).unwrap_or_default();
-    let replacement = replacement_hint(shared.pool.node());
-    let hint = format!("mount the newest data directory of this node; if it is lost: {replacement}");
-    Fault::WrongDirectory { path, what, hint }
 }
 
 #[cfg(test)]

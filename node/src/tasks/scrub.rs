@@ -4,12 +4,17 @@
 //! `docs/storage.md` has a table of what is done for each kind of file.
 
 use crate::health::fitness;
-use crate::health::scrub_status::ScrubTarget;
-use crate::raft::save_members;
-use crate::shared::{NEWEST_DIGEST, Shared, StatusDetail, until_stop};
+use crate::health::scrub_status::{ScrubStatus, ScrubTarget};
+use crate::notary::Notary;
+use crate::offline::data_dir::DataDir;
+use crate::offline::held_dir::HeldDir;
+use crate::peers::{Peers, StatusDetail};
+use crate::raft::transport::ConnectionPool;
+use crate::raft::{Consensus, save_members};
 use host::clock;
 use host::fault::Fault;
-use state::{RepairRequest, ScrubStep, StateScrub};
+use parking_lot::Mutex;
+use state::{RepairRequest, ScrubStep, State, StateScrub};
 use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::path::Path;
@@ -37,100 +42,126 @@ const LEAF_BYTES: u64 = 32;
 /// The bytes of a peer's journal that are fetched, in this order. The larger amount is for longer damage.
 const JOURNAL_FETCH_BYTES: [u32; 2] = [64 << 10, 4 << 20];
 
-/// Runs until the node stops. A round takes this long at most.
-pub(crate) async fn run(shared: Arc<Shared>, round: Duration) {
-    tokio::select! {
-        biased;
-        () = until_stop(shared.stopping.clone()) => {}
-        never = scrub_suspects(&shared) => match never {},
-        never = scrub_periodically(&shared, round) => match never {},
-    }
+/// The task that scrubs.
+pub(crate) struct Scrub {
+    pub consensus: Consensus,
+    pub state: State,
+    pub pool: Arc<ConnectionPool>,
+    pub peers: Arc<Peers>,
+    pub notary: Arc<Notary>,
+    pub data_dir: HeldDir,
+    /// Its progress, and the damage that remains.
+    pub status: Mutex<ScrubStatus>,
 }
 
-async fn scrub_periodically(shared: &Arc<Shared>, round: Duration) -> Infallible {
-    sleep(round.min(STARTUP_DELAY)).await;
-    loop {
-        let started = Instant::now();
-        let cloned = shared.clone();
-        let mut targets = host::blocking(move || all_targets(&cloned)).await.unwrap_or_default();
-        // The round begins anywhere, so that a node that is often restarted still gets to all files.
-        let first = host::random() as usize % targets.len().max(1);
-        targets.rotate_left(first);
-
-        let total = targets.iter().map(|(_, bytes)| bytes).sum::<u64>().max(1);
-        let rate = MIN_RATE.max(total as f64 / round.mul_f64(PLANNED_FRACTION).as_secs_f64());
-        let mut done = 0;
-        for (target, bytes) in targets {
-            let report_progress =
-                |read: u64| shared.scrub_status.lock().set_round_progress(done + read.min(bytes), total);
-            Scrubber::new(shared, rate, &report_progress).scrub(target).await;
-            done += bytes;
+impl Scrub {
+    /// Scrubs for ever. A round takes this long at most.
+    pub async fn run(self: Arc<Self>, round: Duration) {
+        tokio::select! {
+            biased;
+            never = self.scrub_suspects() => match never {},
+            never = self.scrub_periodically(round) => match never {},
         }
-
-        shared.scrub_status.lock().set_round_progress(total, total);
-        shared.scrub_status.lock().finished = Some(clock::now());
-        tracing::debug!(took = ?started.elapsed(), "all files were scrubbed");
-        sleep(round.saturating_sub(started.elapsed())).await;
     }
-}
 
-/// All files of the node, with their sizes.
-fn all_targets(shared: &Shared) -> Vec<(ScrubTarget, u64)> {
-    let mut targets = Vec::new();
-    for (target, bytes) in shared.state.scrub_targets() {
-        targets.push((ScrubTarget::State(target), bytes));
+    async fn scrub_periodically(self: &Arc<Self>, round: Duration) -> Infallible {
+        sleep(round.min(STARTUP_DELAY)).await;
+        loop {
+            let started = Instant::now();
+            let task = self.clone();
+            let mut targets = host::blocking(move || task.all_targets()).await.unwrap_or_default();
+            // The round begins anywhere, so that a node that is often restarted still gets to all files.
+            let first = host::random() as usize % targets.len().max(1);
+            targets.rotate_left(first);
+
+            let total = targets.iter().map(|(_, bytes)| bytes).sum::<u64>().max(1);
+            let rate = MIN_RATE.max(total as f64 / round.mul_f64(PLANNED_FRACTION).as_secs_f64());
+            let mut done = 0;
+            for (target, bytes) in targets {
+                let report_progress =
+                    |read: u64| self.status.lock().set_round_progress(done + read.min(bytes), total);
+                Scrubber::new(self, rate, &report_progress).scrub(target).await;
+                done += bytes;
+            }
+
+            self.status.lock().set_round_progress(total, total);
+            self.status.lock().finished = Some(clock::now());
+            tracing::debug!(took = ?started.elapsed(), "all files were scrubbed");
+            sleep(round.saturating_sub(started.elapsed())).await;
+        }
     }
-    for (path, bytes) in shared.consensus.log_files() {
-        targets.push((ScrubTarget::Log(path), bytes));
+
+    /// All files of the node, with their sizes.
+    fn all_targets(&self) -> Vec<(ScrubTarget, u64)> {
+        let mut targets = Vec::new();
+        for (target, bytes) in self.state.scrub_targets() {
+            targets.push((ScrubTarget::State(target), bytes));
+        }
+        for (path, bytes) in self.consensus.log_files() {
+            targets.push((ScrubTarget::Log(path), bytes));
+        }
+        targets.push((ScrubTarget::Tree, LEAF_BYTES * self.notary.size()));
+        targets.push((ScrubTarget::Identity, 0));
+        targets
     }
-    targets.push((ScrubTarget::Tree, LEAF_BYTES * shared.notary.size()));
-    targets.push((ScrubTarget::Identity, 0));
-    targets
-}
 
-/// Scrubs the files in which readers have met damage, and those that are still damaged. It also keeps the file
-/// `MEMBERS` up to date.
-async fn scrub_suspects(shared: &Arc<Shared>) -> Infallible {
-    let mut backoff = MIN_BACKOFF;
-    let mut last_targets = BTreeSet::new();
-    let mut last_attempt = Instant::now();
-    let mut suspects = BTreeSet::new();
-    let mut last_membership = None;
-    loop {
-        sleep(SUSPECT_POLL_INTERVAL).await;
-        let membership = shared.consensus.status().membership;
-        if membership != last_membership {
-            last_membership = membership;
-            suspects.insert(ScrubTarget::Identity);
-        }
-        if shared.pool.transfers.take_suspect() {
-            shared.state.suspect_parts();
-        }
-        suspects.extend(shared.state.take_suspects().into_iter().map(ScrubTarget::State));
-        let damaged: BTreeSet<ScrubTarget> = shared.scrub_status.lock().damage.keys().cloned().collect();
-        let targets: BTreeSet<ScrubTarget> = suspects.union(&damaged).cloned().collect();
+    /// Scrubs the files in which readers have met damage, and those that are still damaged. It also keeps the file
+    /// `MEMBERS` up to date.
+    async fn scrub_suspects(self: &Arc<Self>) -> Infallible {
+        let mut backoff = MIN_BACKOFF;
+        let mut last_targets = BTreeSet::new();
+        let mut last_attempt = Instant::now();
+        let mut suspects = BTreeSet::new();
+        let mut last_membership = None;
+        loop {
+            sleep(SUSPECT_POLL_INTERVAL).await;
+            let membership = self.consensus.status().membership;
+            if membership != last_membership {
+                last_membership = membership;
+                suspects.insert(ScrubTarget::Identity);
+            }
+            if self.pool.transfers.take_suspect() {
+                self.state.suspect_parts();
+            }
+            suspects.extend(self.state.take_suspects().into_iter().map(ScrubTarget::State));
+            let damaged: BTreeSet<ScrubTarget> = self.status.lock().damage.keys().cloned().collect();
+            let targets: BTreeSet<ScrubTarget> = suspects.union(&damaged).cloned().collect();
 
-        // A new target is scrubbed at once. The same ones are retried only after the backoff.
-        if targets.is_empty() || !targets.is_subset(&last_targets) {
-            backoff = MIN_BACKOFF;
-        } else if last_attempt.elapsed() >= backoff {
-            backoff = MAX_BACKOFF.min(backoff * 2);
-        } else {
-            continue;
+            // A new target is scrubbed at once. The same ones are retried only after the backoff.
+            if targets.is_empty() || !targets.is_subset(&last_targets) {
+                backoff = MIN_BACKOFF;
+            } else if last_attempt.elapsed() >= backoff {
+                backoff = MAX_BACKOFF.min(backoff * 2);
+            } else {
+                continue;
+            }
+
+            suspects.clear();
+            for target in &targets {
+                Scrubber::new(self, SUSPECT_RATE, &|_| {}).scrub(target.clone()).await;
+            }
+            last_targets = targets;
+            last_attempt = Instant::now();
+        }
+    }
+
+    /// Writes `VERSION`, `VOTE` and `MEMBERS` again if they are damaged or outdated. It may block.
+    fn repair_identity_files(&self) -> Result<(), Fault> {
+        let version_damage = self.data_dir.with(DataDir::repair).unwrap_or(Ok(None))?;
+        let vote_damage = self.consensus.repair_vote_copy()?;
+        for damage in [version_damage, vote_damage].into_iter().flatten() {
+            self.state.record_repair(&damage, "written again");
         }
 
-        suspects.clear();
-        for target in &targets {
-            Scrubber::new(shared, SUSPECT_RATE, &|_| {}).scrub(target.clone()).await;
-        }
-        last_targets = targets;
-        last_attempt = Instant::now();
+        // A node that has stopped no longer has its directory.
+        let members = self.consensus.status().members;
+        self.data_dir.with(|dir| save_members(&dir.path, &members)).unwrap_or(Ok(()))
     }
 }
 
 /// Scrubs one target at a limited rate.
 struct Scrubber<'a> {
-    shared: &'a Arc<Shared>,
+    task: &'a Arc<Scrub>,
     /// The bytes that may be read in a second.
     rate: f64,
     /// Called with the bytes that have been read so far.
@@ -140,8 +171,8 @@ struct Scrubber<'a> {
 }
 
 impl<'a> Scrubber<'a> {
-    fn new(shared: &'a Arc<Shared>, rate: f64, report_progress: &'a (dyn Fn(u64) + Sync)) -> Scrubber<'a> {
-        Scrubber { shared, rate, report_progress, bytes_read: 0, started: Instant::now() }
+    fn new(task: &'a Arc<Scrub>, rate: f64, report_progress: &'a (dyn Fn(u64) + Sync)) -> Scrubber<'a> {
+        Scrubber { task, rate, report_progress, bytes_read: 0, started: Instant::now() }
     }
 
     /// Scrubs the target, and records in the status whether damage remains.
@@ -152,7 +183,7 @@ impl<'a> Scrubber<'a> {
             result = self.scrub_once(&target).await;
         }
 
-        let damage = &mut self.shared.scrub_status.lock().damage;
+        let damage = &mut self.task.status.lock().damage;
         match result {
             Ok(()) => {
                 damage.remove(&target);
@@ -179,7 +210,7 @@ impl<'a> Scrubber<'a> {
     /// Counts bytes that were read, and waits until the rate allows more.
     async fn throttle(&mut self, bytes: u64) {
         self.bytes_read += bytes;
-        self.shared.scrub_status.lock().bytes_read += bytes;
+        self.task.status.lock().bytes_read += bytes;
         (self.report_progress)(self.bytes_read);
         let planned = Duration::from_secs_f64(self.bytes_read as f64 / self.rate);
         sleep(planned.saturating_sub(self.started.elapsed())).await;
@@ -187,11 +218,11 @@ impl<'a> Scrubber<'a> {
 
     /// Scrubs files of the state. Fails with the first damage that could not be repaired.
     async fn scrub_state(&mut self, target: &state::ScrubTarget) -> Result<(), Fault> {
-        let shared = self.shared;
+        let task = self.task;
         let mut result = Ok(());
-        let state = &shared.state;
+        let state = &task.state;
         let repairs_before = state.repair_count();
-        let scrub = Arc::new(parking_lot::Mutex::new(state.scrub(target.clone())));
+        let scrub = Arc::new(Mutex::new(state.scrub(target.clone())));
         loop {
             match on_disk(&scrub, StateScrub::step).await? {
                 ScrubStep::Read(bytes) => self.throttle(bytes).await,
@@ -221,7 +252,7 @@ impl<'a> Scrubber<'a> {
 
         if matches!(target, state::ScrubTarget::Snapshot(_)) && state.repair_count() > repairs_before {
             // Otherwise, a damaged snapshot would be sent again and again.
-            shared.pool.transfers.release_all();
+            task.pool.transfers.release_all();
         }
         result
     }
@@ -229,11 +260,11 @@ impl<'a> Scrubber<'a> {
     /// Peer repair: overwrites damage with the bytes of another node. Returns false if none has them.
     async fn repair_from_peers(
         &self,
-        scrub: &Arc<parking_lot::Mutex<StateScrub>>,
+        scrub: &Arc<Mutex<StateScrub>>,
         request: RepairRequest,
     ) -> Result<bool, Fault> {
-        let pool = &self.shared.pool;
-        let mut members = self.shared.consensus.status().members;
+        let pool = &self.task.pool;
+        let mut members = self.task.consensus.status().members;
         members.remove(&pool.node());
         let repair_with = async |bytes: Option<bytes::Bytes>| match bytes {
             Some(bytes) => on_disk(scrub, move |scrub| scrub.repair_with(&bytes)).await,
@@ -259,13 +290,10 @@ impl<'a> Scrubber<'a> {
     /// True if this node may restart now to repair itself, because the other voters have a quorum without it. With
     /// fewer than three voters they never have, but the node may still restart to rebuild its keys.
     async fn may_restart(&self, target: &state::ScrubTarget) -> bool {
-        let status = self.shared.consensus.status();
-        let verdicts = self.shared.call_members(|shared, node, member| async move {
-            Some(shared.fetch_status(node, &member, NEWEST_DIGEST, StatusDetail::Short).await.ok()?.fitness())
-        });
-        let is_fit_voter = |node, verdict| status.voters.contains(&node) && fitness::counts_as_fit(verdict);
-        let fit_voters =
-            verdicts.await.into_iter().filter(|(node, verdict)| is_fit_voter(*node, *verdict)).count();
+        let status = self.task.consensus.status();
+        let statuses = self.task.peers.statuses(StatusDetail::Short).await;
+        let is_fit = |voter| statuses.get(voter).is_some_and(|reply| fitness::counts_as_fit(reply.fitness()));
+        let fit_voters = status.voters.iter().filter(|voter| is_fit(*voter)).count();
         fit_voters * 2 > status.voters.len()
             || (*target == state::ScrubTarget::Keys && status.voters.len() < 3)
     }
@@ -274,7 +302,7 @@ impl<'a> Scrubber<'a> {
     async fn scrub_log(&mut self, path: &Path) -> Result<(), Fault> {
         let mut offset = 0;
         let damage = loop {
-            let consensus = self.shared.consensus.clone();
+            let consensus = self.task.consensus.clone();
             let file = path.to_path_buf();
             match host::blocking(move || consensus.check_log(&file, offset)).await? {
                 Ok(Some(next)) => {
@@ -287,50 +315,32 @@ impl<'a> Scrubber<'a> {
             }
         };
 
-        if !self.shared.consensus.purge_file(path).await? {
+        if !self.task.consensus.purge_file(path).await? {
             return Err(damage);
         }
-        self.shared.state.record_repair(&damage, "the file was purged behind a snapshot");
+        self.task.state.record_repair(&damage, "the file was purged behind a snapshot");
         Ok(())
     }
 
     async fn scrub_tree(&mut self) -> Result<(), Fault> {
         let mut next_tile = Some(Default::default());
         while let Some(tile) = next_tile {
-            let step = self.shared.notary.scrub(tile).await?;
+            let step = self.task.notary.scrub(tile).await?;
             self.throttle(step.bytes_read).await;
             next_tile = step.next;
         }
         Ok(())
     }
 
-    /// Writes `VERSION`, `VOTE` and `MEMBERS` again if they are damaged or outdated.
     async fn scrub_identity(&mut self) -> Result<(), Fault> {
-        let shared = self.shared.clone();
-        host::blocking(move || repair_identity_files(&shared)).await?
+        let task = self.task.clone();
+        host::blocking(move || task.repair_identity_files()).await?
     }
-}
-
-/// Does the work of `scrub_identity`, on a thread that may block.
-fn repair_identity_files(shared: &Shared) -> Result<(), Fault> {
-    let version_damage = match shared.data_dir.lock().as_ref() {
-        Some(data_dir) => data_dir.repair()?,
-        None => None,
-    };
-    let vote_damage = shared.consensus.repair_vote_copy()?;
-    for damage in [version_damage, vote_damage].into_iter().flatten() {
-        shared.state.record_repair(&damage, "written again");
-    }
-
-    // A node that has stopped no longer has its directory.
-    let members = shared.consensus.status().members;
-    let data_dir = shared.data_dir.lock();
-    data_dir.as_ref().map_or(Ok(()), |dir| save_members(&dir.path, &members))
 }
 
 /// Runs a step of a scrub on a thread that may block.
 async fn on_disk<T: Send + 'static>(
-    scrub: &Arc<parking_lot::Mutex<StateScrub>>,
+    scrub: &Arc<Mutex<StateScrub>>,
     work: impl FnOnce(&mut StateScrub) -> Result<T, Fault> + Send + 'static,
 ) -> Result<T, Fault> {
     let scrub = scrub.clone();

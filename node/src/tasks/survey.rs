@@ -3,11 +3,13 @@
 //! Both may hang, and then the status is needed most. So one blocking thread at a time inspects them, and a caller
 //! that times out gets the last survey.
 
+use super::progress::Health;
+use super::warnings::Warnings;
 use crate::health::fitness;
 use crate::health::last_survey::Survey;
-use crate::shared::Shared;
+use crate::offline::own_restore::OwnRestore;
 use ledger::Province;
-use std::convert::Infallible;
+use state::{Reader, State};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -18,24 +20,32 @@ pub(crate) const SHORT_TIMEOUT: Duration = Duration::from_millis(300);
 /// The interval of surveys while nobody asks.
 const SURVEY_INTERVAL: Duration = Duration::from_secs(30);
 
-/// Keeps the last survey recent, for as long as the node runs.
-pub(super) async fn run(shared: &Arc<Shared>) -> Infallible {
-    loop {
-        shared.survey(SHORT_TIMEOUT).await;
-        tokio::time::sleep(SURVEY_INTERVAL).await;
-    }
+/// The task that takes surveys.
+pub(crate) struct Surveyor {
+    pub state: State,
+    pub health: Arc<Health>,
+    pub warnings: Arc<Warnings>,
+    pub restore: Arc<OwnRestore>,
 }
 
-impl Shared {
+impl Surveyor {
+    /// Keeps the last survey recent.
+    pub async fn run(self: Arc<Self>) {
+        loop {
+            self.survey(SHORT_TIMEOUT).await;
+            tokio::time::sleep(SURVEY_INTERVAL).await;
+        }
+    }
+
     /// A new survey, or the last one if that takes too long.
-    pub(crate) async fn survey(self: &Arc<Self>, timeout: Duration) -> Arc<Survey> {
-        let timeout = if fitness::counts_as_fit(self.fitness()) { timeout } else { SHORT_TIMEOUT };
+    pub async fn survey(self: &Arc<Self>, timeout: Duration) -> Arc<Survey> {
+        let timeout = if fitness::counts_as_fit(self.health.fitness()) { timeout } else { SHORT_TIMEOUT };
         let taken = async {
-            let guard = self.surveys.lock.clone().lock_owned().await;
-            let shared = self.clone();
+            let guard = self.health.surveys.lock.clone().lock_owned().await;
+            let surveyor = self.clone();
             let take = move || {
-                let survey = Arc::new(shared.take_survey());
-                *shared.surveys.last.lock() = survey;
+                let survey = Arc::new(surveyor.take_survey());
+                *surveyor.health.surveys.last.lock() = survey;
                 drop(guard);
             };
             if let Err(ended) = host::blocking(take).await {
@@ -43,24 +53,29 @@ impl Shared {
             }
         };
         tokio::time::timeout(timeout, taken).await.ok();
-        self.surveys.last.lock().clone()
+        self.health.surveys.last.lock().clone()
     }
 
     /// The ledger's id, which never changes. Empty before the ledger has begun, as far as this node has applied.
-    pub(crate) async fn ledger_text(self: &Arc<Self>) -> String {
-        let known = self.surveys.last.lock().ledger.clone();
+    pub async fn ledger_text(self: &Arc<Self>) -> String {
+        let known = self.health.surveys.last.lock().ledger.clone();
         if known.is_empty() { self.survey(CLIENT_TIMEOUT).await.ledger.clone() } else { known }
     }
 
     fn take_survey(&self) -> Survey {
-        let number = self.surveys.last.lock().number + 1;
+        let number = self.health.surveys.last.lock().number + 1;
         let sizes = self.state.sizes();
-        let disk_free = self.disk_free();
-        let warnings = self.warnings();
+        let disk_free = self.warnings.disk_free();
+        let warnings = self.warnings.of_node();
         let mut survey = Survey { number, sizes, disk_free, warnings, ..Survey::default() };
 
         // If the state is gone, the node stops and reports the reason elsewhere.
-        let Ok(state) = self.state.reader() else { return survey };
+        self.state.read_blocking(|state| self.inspect_ledger(state, &mut survey)).ok();
+        survey
+    }
+
+    /// Adds the facts of the ledger. That is safe to repeat.
+    fn inspect_ledger(&self, state: &Reader<'_>, survey: &mut Survey) {
         if let Some(ledger) = &state.ledger {
             survey.ledger = wire::cluster_to_proto(ledger.cluster);
         }
@@ -69,13 +84,13 @@ impl Shared {
             state.rule_level() >= ledger::level::PERSON_KEYS && state.person_keys.get(()).is_none();
         survey.scheme_not_started =
             lacks_key || matches!(state.policies[..], [(_, ledger::Policy::NATIONAL_2026)]);
-        if let Some(restore) = self.last_restore(&state) {
-            survey.catching_up = restore.provinces_catching_up(&state);
+        if let Some(restore) = self.restore.get(state) {
+            survey.catching_up = restore.provinces_catching_up(state);
         }
+        survey.export_ages.clear();
         // Below this level, nobody could end the alert.
         let can_report = state.rule_level() >= ledger::level::EXPORT_REPORTS;
-        for (office, time) in ledger::query::exports::last_exports(&state).into_iter().filter(|_| can_report)
-        {
+        for (office, time) in ledger::query::exports::last_exports(state).into_iter().filter(|_| can_report) {
             let code = match office {
                 ledger::Caller::Agency(area) => area.to_string(),
                 ledger::Caller::Province(province) => province.to_string(),
@@ -89,6 +104,5 @@ impl Shared {
             let provinces = state.provinces.iter().map(|(province, _)| *province);
             survey.without_fund = provinces.filter(has_no_fund).collect();
         }
-        survey
     }
 }

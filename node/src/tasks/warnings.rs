@@ -2,13 +2,24 @@
 //!
 //! `gongji status`, the console and the metrics all show these, so their thresholds are only here.
 
+use super::autopilot::Autopilot;
+use super::scrub::Scrub;
+use crate::health::admin_log::AdminLog;
+use crate::health::last_backup::Confirmations;
 use crate::health::last_survey::RaisedWarning;
+use crate::notary::Notary;
 use crate::offline::backup::{Restore, founded_at};
-use crate::raft::clocks;
-use crate::shared::Shared;
+use crate::offline::held_dir::HeldDir;
+use crate::propose::Proposer;
+use crate::raft::transport::ConnectionPool;
+use crate::raft::{Consensus, NodeId, clocks};
 use host::cause;
 use ledger::Stamp;
+use parking_lot::Mutex;
 use proto::v1::Warning;
+use state::State;
+use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 /// The fraction of the disk that should be free.
@@ -24,9 +35,40 @@ const MAX_ARCHIVE_MINUTES: u64 = 10;
 /// A province may give up its own backups, so its warning ends after a week.
 const ABANDONED_ARCHIVE_MINUTES: u64 = 7 * 24 * 60;
 
-impl Shared {
+/// Everything about a node that can be a reason for a warning.
+pub(crate) struct Warnings {
+    pub consensus: Consensus,
+    pub state: State,
+    pub pool: Arc<ConnectionPool>,
+    pub proposer: Proposer,
+    pub notary: Arc<Notary>,
+    pub data_dir: HeldDir,
+    pub confirmed: Arc<Confirmations>,
+    pub scrub: Arc<Scrub>,
+    pub autopilot: Arc<Autopilot>,
+    pub admin_log: Option<Arc<AdminLog>>,
+    /// The nodes that have reported that the cluster has overruled their history, each with an index.
+    pub overruled_peers: Mutex<BTreeMap<NodeId, u64>>,
+}
+
+impl Warnings {
+    /// Notes that a peer has applied an entry that the leader lacks. The trail keeps that beyond a restart.
+    pub fn note_overruled(&self, node: NodeId, index: u64) {
+        if self.overruled_peers.lock().insert(node, index).is_some() {
+            return;
+        }
+        tracing::error!(
+            node,
+            index,
+            "acknowledged payments may be lost: the node has entries that the cluster lacks"
+        );
+        if let Some(admin_log) = &self.admin_log {
+            admin_log.record(&format!("node/{node}"), "overruled", &format!("at log index {index}"));
+        }
+    }
+
     /// The problems of this node. Each sentence ends with the next step.
-    pub(super) fn warnings(&self) -> Vec<RaisedWarning> {
+    pub(super) fn of_node(&self) -> Vec<RaisedWarning> {
         let certificate = self.pool.certificate().map(|certificate| certificate.warnings());
         let by_kind = [
             (Warning::Clock, Vec::from_iter(self.clock_warning())),
@@ -47,13 +89,13 @@ impl Shared {
             warnings.extend(texts.into_iter().map(|text| RaisedWarning { kind, text }));
         }
         if self.consensus.leads() {
-            warnings.extend(self.cluster_warnings());
+            warnings.extend(self.of_cluster());
         }
         warnings
     }
 
     /// The problems that all nodes know of. Each has them in its metrics, and only the leader in its status.
-    pub(crate) fn cluster_warnings(&self) -> Vec<RaisedWarning> {
+    pub fn of_cluster(&self) -> Vec<RaisedWarning> {
         let by_kind = [(Warning::Backup, self.backup_warning()), (Warning::Archive, self.archive_warning())];
         by_kind.into_iter().filter_map(|(kind, text)| Some(RaisedWarning { kind, text: text? })).collect()
     }
@@ -76,7 +118,7 @@ impl Shared {
     }
 
     fn damage_warning(&self) -> Option<String> {
-        let status = self.scrub_status.lock();
+        let status = self.scrub.status.lock();
         let text = status.damage.values().next()?;
         Some(format!("{text}: not mended yet; see that the other nodes run, and check the disk"))
     }
@@ -107,11 +149,11 @@ impl Shared {
                 "voter {voter} is absent, and no learner can replace it: start it, or name a sound learner (gongji cluster autopilot)"
             )
         };
-        self.autopilot.lock().without_candidate.iter().map(describe).collect()
+        self.autopilot.status.lock().without_candidate.iter().map(describe).collect()
     }
 
     fn copy_warning(&self) -> Option<String> {
-        if !self.is_copy() {
+        if !self.data_dir.is_copy() {
             return None;
         }
         let Some(silent) = self.consensus.awaited_for_vote_floor() else {
@@ -157,8 +199,8 @@ impl Shared {
 
     fn archive_warning(&self) -> Option<String> {
         // A restored cluster has had a service, which may never find it.
-        let awaits_service =
-            Restore::of(&self.cluster_text()).is_some() && self.confirmed.backup.at().is_none();
+        let cluster = self.pool.cluster().map(wire::cluster_to_proto).unwrap_or_default();
+        let awaits_service = Restore::of(&cluster).is_some() && self.confirmed.backup.at().is_none();
         let restored = self.founded().filter(|_| awaits_service);
         let minutes = self.age_of(self.confirmed.archive.at().or(restored)?).as_secs() / 60;
         (minutes >= MAX_ARCHIVE_MINUTES).then(|| format!("the national backup service has had no successful run for {minutes} minutes: journalctl -u gongji-backup"))

@@ -1,8 +1,51 @@
-//! Keeps queries from waiting for the disk while they hold the ledger's lock.
+//! Cache misses: how the ledger reads from disk without anybody waiting under its lock.
 //!
-//! Inside [`retry`] or [`retry_blocking`], a read that needs the disk unwinds the query, and so releases the lock. The missing
-//! blocks are read on other threads, and the query runs again. It keeps those blocks until it ends, so each attempt gets
-//! further, however small the cache is. Rules and queries know nothing of this, but must be safe to repeat.
+//! Most records of a large ledger are on disk, but rules and queries are written as if all were in memory:
+//! `state.payments[number]` just returns the payment. They hold the ledger's lock meanwhile. If they waited for the disk
+//! there, one clerk who looks at an old payment would stop all payments of the country.
+//!
+//! So a read that needs the disk *unwinds* its work, which releases the lock. [`retry`] catches that, reads the missing
+//! blocks on other threads, and begins the work again. It keeps those blocks until the work ends, so each attempt gets
+//! further, however small the cache is.
+//!
+//! # A query
+//!
+//! A clerk asks for a payment of last year by its reference. Nothing of it is in memory:
+//!
+//! ```text
+//!             under the lock                                without the lock
+//! attempt 1   look up the reference in the index: miss  ->  read a block of keys
+//! attempt 2   the index names payment 7,312.
+//!             Read its record: miss                     ->  read the page with its chunk
+//! attempt 3   index and record are there: answer
+//! ```
+//!
+//! 1. [`retry`] sets `HELD` for its thread, and hands an [`Attempt`] to the query.
+//! 2. With that, [`State::reader`](crate::State::reader) takes the lock, and sets `ON_MISS` to `Unwind`.
+//! 3. The table finds that the chunk is evicted, and asks its storage, which is `store/reader.rs`.
+//! 4. The storage does not find the block in memory. It unwinds with a `Miss`, which says what to read. That is no panic:
+//!    no hook runs, and nothing is logged.
+//! 5. [`retry`] catches the `Miss`, reads the block into `HELD`, and goes back to step 1.
+//!
+//! The work must therefore be safe to repeat. [`overlap`] collects the misses of independent items, so that a list of 100
+//! payments takes a few attempts, not 200.
+//!
+//! # A log entry
+//!
+//! An entry must be applied exactly once, so it never unwinds: on a miss it *stalls*, and the metrics count that. To make
+//! stalls rare, its records are fetched while it is being replicated:
+//!
+//! 1. `raft/prefetch.rs` of the node starts a task for each entry that reaches the log.
+//! 2. `apply/prefetch.rs` of this crate runs [`retry`] around two kinds of work that change nothing.
+//! 3. One is `apply/prefetch.rs` of the ledger, which touches the records that a payment needs: patient, relations, donors.
+//!    The other is a dry run, for the transaction types that have no such list.
+//! 4. Each of their misses reads blocks as above. When the entry's turn comes, all that it needs is in memory.
+//!
+//! Prefetching decides nothing, so a wrong guess costs only time. The ledger's `cpu_prefetch.rs` has no part in this: it
+//! loads records that are in memory into the processor's cache.
+
+#[cfg(panic = "abort")]
+compile_error!("a cache miss unwinds the stack, so this crate needs `panic = \"unwind\"`");
 
 use crate::store::block_id::HeldBlocks;
 use crate::store::parallel::read_in_parallel;
@@ -26,6 +69,11 @@ thread_local! {
     static HELD: RefCell<Option<HeldBlocks>> = const { RefCell::new(None) };
     static ON_MISS: Cell<OnMiss> = const { Cell::new(OnMiss::Wait) };
 }
+
+/// Shows that some work runs inside [`retry`] or [`retry_blocking`], which alone make one. Whatever may unwind with a miss
+/// demands it. Do not pass it to another task or thread.
+#[derive(Clone, Copy)]
+pub struct Attempt(());
 
 /// What a thread does if it needs a block from disk.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -111,11 +159,11 @@ fn attempt<T>(held: &HeldBlocks, work: impl FnOnce() -> T) -> Result<T, Miss> {
 }
 
 /// Runs a query until it finds all its records in memory. A long one retries each of its steps, so that it does not begin anew.
-pub async fn retry<F: Future>(mut query: impl FnMut() -> F) -> F::Output {
+pub async fn retry<F: Future>(mut query: impl FnMut(Attempt) -> F) -> F::Output {
     let held = HeldBlocks::default();
     loop {
         let result = {
-            let mut running = pin!(async { query().await });
+            let mut running = pin!(async { query(Attempt(())).await });
             poll_fn(|context| match attempt(&held, || running.as_mut().poll(context)) {
                 Ok(poll) => poll.map(Ok),
                 Err(miss) => Poll::Ready(Err(miss)),
@@ -131,10 +179,10 @@ pub async fn retry<F: Future>(mut query: impl FnMut() -> F) -> F::Output {
 }
 
 /// Like [`retry`], for a thread that may block.
-pub fn retry_blocking<T>(mut query: impl FnMut() -> T) -> T {
+pub fn retry_blocking<T>(mut query: impl FnMut(Attempt) -> T) -> T {
     let held = HeldBlocks::default();
     loop {
-        match attempt(&held, &mut query) {
+        match attempt(&held, || query(Attempt(()))) {
             Ok(answer) => return answer,
             Err(Miss(fetches)) => _ = read_in_parallel(&fetches, |fetch| fetch()),
         }

@@ -9,7 +9,7 @@ mod sheet;
 pub(crate) mod view;
 
 use crate::inner::Memory;
-use crate::miss::{Miss, OnMiss, OnMissGuard};
+use crate::miss::{Attempt, Miss, OnMiss, OnMissGuard, retry_blocking};
 use crate::{Applied, State};
 use host::fault::Fault;
 use ledger::{At, DryRun, Outcome, Stamp, Transaction};
@@ -43,7 +43,22 @@ impl Deref for Reader<'_> {
 
 impl State {
     /// Locks the ledger for reading. Fails if the state is poisoned.
-    pub fn reader(&self) -> Result<Reader<'_>, Fault> {
+    pub fn reader(&self, _: Attempt) -> Result<Reader<'_>, Fault> {
+        self.lock_for_reading(OnMiss::Unwind)
+    }
+
+    /// Reads the ledger on a thread that may block, with as many attempts as the reads from disk take. Fails if the state
+    /// is poisoned.
+    pub fn read_blocking<T>(&self, mut read: impl FnMut(&Reader<'_>) -> T) -> Result<T, Fault> {
+        retry_blocking(|attempt| self.reader(attempt).map(|reader| read(&reader)))
+    }
+
+    /// A reader that waits for the disk under the lock. It is for a restore or a test, where no payment waits for that lock.
+    pub fn offline_reader(&self) -> Result<Reader<'_>, Fault> {
+        self.lock_for_reading(OnMiss::Stall)
+    }
+
+    fn lock_for_reading(&self, on_miss: OnMiss) -> Result<Reader<'_>, Fault> {
         let mut memory = self.inner.settings.reads.time_lock(|| self.inner.memory.read());
 
         // Usually, the next entry trims the chunks that readers have fetched. But there may be no entry for a long time.
@@ -58,13 +73,14 @@ impl State {
 
         // This check must be made under the lock, because a panic may have left half an entry.
         self.inner.poison.check()?;
-        Ok(Reader { memory, _on_miss: OnMiss::Unwind.enter() })
+        Ok(Reader { memory, _on_miss: on_miss.enter() })
     }
 
     /// Runs some work in an entry of this time, and rolls it back. Returns the last applied index, and the result. There is
     /// none after a panic of the work, which leaves the state as it was. Fails if the state is poisoned.
     pub fn dry_run<T>(
         &self,
+        _: Attempt,
         stamp: Stamp,
         work: impl FnOnce(&mut DryRun<'_>) -> T,
     ) -> Result<(u64, Option<T>), Fault> {
@@ -92,7 +108,12 @@ impl State {
 
     /// Returns the outcome that a transaction would have as the next entry, or none if its rule panics. Nothing changes.
     /// Fails if the state is poisoned.
-    pub fn forecast(&self, stamp: Stamp, transaction: &Transaction) -> Result<Option<Outcome>, Fault> {
-        self.dry_run(stamp, |entry| entry.decide(transaction)).map(|(_, outcome)| outcome)
+    pub fn forecast(
+        &self,
+        attempt: Attempt,
+        stamp: Stamp,
+        transaction: &Transaction,
+    ) -> Result<Option<Outcome>, Fault> {
+        self.dry_run(attempt, stamp, |entry| entry.decide(transaction)).map(|(_, outcome)| outcome)
     }
 }

@@ -110,8 +110,15 @@ async fn a_refund_counts_in_its_own_month_and_payments_are_listed_by_day_and_sta
     cluster.done(counter.refund(&payment).only(yuan("50.00"))).await;
     cluster.later(31 * DAY);
     // The ledger may have begun in the month before.
-    let begun =
-        cluster.node.state().reader().expect("the state").ledger.as_ref().expect("it has begun").clearing;
+    let begun = cluster
+        .node
+        .state()
+        .offline_reader()
+        .expect("the state")
+        .ledger
+        .as_ref()
+        .expect("it has begun")
+        .clearing;
     for month in BTreeSet::from([node::wire::format_month(begun), first_month.clone()]) {
         cluster.done(cluster.national().close_period(month)).await;
     }

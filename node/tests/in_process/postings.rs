@@ -60,7 +60,7 @@ fn recent<T: Clone>(rng: &mut StdRng, items: &[T], few: usize) -> Option<T> {
 impl History<'_> {
     /// The record of a person as it is now.
     fn record(&self, person: &str) -> pb::Person {
-        let state = self.cluster.node.state().reader().expect("the state");
+        let state = self.cluster.node.state().offline_reader().expect("the state");
         let person = state.persons.find(wire::person_from_proto("person", person).expect("an id"));
         wire::person_to_proto(&state, person.expect("enrolled"))
     }
@@ -149,7 +149,8 @@ impl History<'_> {
                         _ => prepare!(agency.set_insurance_status(mover.person, InsuranceStatus::Stopped)),
                     });
                 };
-                let record = cluster.node.state().reader().expect("the state").cases.get(case)?.clone();
+                let record =
+                    cluster.node.state().offline_reader().expect("the state").cases.get(case)?.clone();
                 let new = cluster.acting_as(Caller::agency(record.to.to_string()));
                 let case = mover.transfer;
                 match record.state {
@@ -312,7 +313,7 @@ async fn the_postings_of_a_random_history_add_up_to_every_account() {
         let answers = ledger::apply(&mut state, At { index: record.index, stamp }, transactions);
         let events: Vec<_> = fed.iter().filter(|event| event.index == record.index).collect();
         check(&events, &before, &balances(&state));
-        let now = cluster.node.state().reader().expect("the state");
+        let now = cluster.node.state().offline_reader().expect("the state");
         for (transaction, answer) in transactions.iter().zip(&answers) {
             let ledger::Outcome::Done(events) = &answer.outcome else { continue };
             let occasion =

@@ -38,7 +38,7 @@ async fn a_restored_cluster_refuses_what_the_old_one_refused() {
     nation.authority.revoke(&name("province/41"), None).expect("revoked");
     fs::copy(nation.path("ca/ca.crl"), nation.path("node/ca.crl")).expect("copied");
     let recorded = async || {
-        let record = old.state().reader().ok()?.restrictions.get(()).cloned()?;
+        let record = old.state().offline_reader().ok()?.restrictions.get(()).cloned()?;
         (record.removed_nodes == [LEARNER] && !record.revocation_lists.is_empty()).then_some(())
     };
     wait_for("the ledger has the restrictions", recorded).await;

@@ -90,8 +90,9 @@ async fn a_new_node_refuses_a_revoked_certificate_before_it_is_a_member() {
     let stolen = nation.certificate("stolen", &["national"]);
     revoke(&nation, "ca", "national", "node");
     wait_until_revoked(&stolen, std::slice::from_ref(&leader)).await;
-    let listed =
-        async || leader.state().reader().ok()?.restrictions.get(())?.revocation_lists.first().copied();
+    let listed = async || {
+        leader.state().offline_reader().ok()?.restrictions.get(())?.revocation_lists.first().copied()
+    };
     wait_for("the leader passes the list on", listed).await;
 
     // The connection is open before the node has any list, and no message waits in it.
@@ -110,7 +111,7 @@ async fn a_new_node_refuses_a_revoked_certificate_before_it_is_a_member() {
     };
     let (info, sent) = tokio::join!(join, call.send());
     assert!(info.is_err() && is_revoked(&stolen, &new).await, "{info:?}");
-    assert!(leader.state().reader().expect("a ledger").areas.is_empty(), "{sent:?}");
+    assert!(leader.state().offline_reader().expect("a ledger").areas.is_empty(), "{sent:?}");
     stop(vec![new, leader]).await;
 }
 
@@ -221,8 +222,9 @@ async fn the_list_of_an_intermediate_authority_reaches_the_leader_and_outlasts_a
     let leader = status_of(&nation.client(&nodes[0], &["operator"])).await.leader;
     revoke(&nation, "issuing", "province/41", if leader == NODE { "other" } else { "node" });
     wait_until_revoked(&stolen, &nodes).await;
-    let recorded =
-        async || nodes[0].state().reader().ok()?.restrictions.get(())?.revocation_lists.first().copied();
+    let recorded = async || {
+        nodes[0].state().offline_reader().ok()?.restrictions.get(())?.revocation_lists.first().copied()
+    };
     wait_for("the ledger has the list", recorded).await;
     stop(nodes).await;
 

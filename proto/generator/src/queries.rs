@@ -206,13 +206,13 @@ pub fn service(api: &DescriptorPool) -> String {
         format!(
             "
             async fn {call}(&self, asked: Request<pb::{question}>) -> Answered<Response<{answer}>> {{
-                let call = QueryCall::new(&self.shared, Viewer::of(&asked)?);
-                answer(asked, |request| call.{call}(request)).await
+                let query = OpenQuery::new(&self.shared, Viewer::of(&asked)?);
+                query.answer(asked, |call, request| async move {{ call.{call}(request).await }}).await
             }}\n"
         )
     });
     format!(
-        "use super::{{Answered, QueryCall, QueryService, Viewer, answer, pb}};
+        "use super::{{Answered, OpenQuery, QueryService, Viewer, pb}};
         use tonic::codegen::BoxStream;
         use tonic::{{Request, Response}};
 

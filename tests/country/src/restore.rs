@@ -58,9 +58,7 @@ pub async fn lose_and_restore(country: &mut Country, processes: &mut Processes) 
     }
     // The third province keeps no book, and its hospital has lost nothing.
     for province in catching_up(country).await {
-        country
-            .demand(&Role::Nation, "report_caught_up", json!({"province": province}))
-            .await;
+        country.demand(&Role::Nation, "report_caught_up", json!({"province": province})).await;
     }
     judge::compare_books(country).await;
 }

@@ -199,7 +199,7 @@ fn check_log(
 
 /// Compares the digest and the records with the script.
 fn check_state(script: &Script, state: &State) -> Result<(), CheckError> {
-    let reader = state.reader().map_err(|fault| CheckError::fault(&fault))?;
+    let reader = state.offline_reader().map_err(|fault| CheckError::fault(&fault))?;
     let applied = reader.applied();
     let step = script.step(reader.applied().index());
     let content = content_digest(&reader);

@@ -267,8 +267,10 @@ fn payments_of_the_older_rules_stay_in_the_books() {
         // A gateway of that time has paid both without the platform's classes, and has refunded the second.
         let till = hospital.client.acting_as(Caller::institution(HOSPITAL));
         for (number, row) in rows[..2].iter().enumerate() {
-            let patient = PersonKey::new("sandbox").person("01", &format!("TEST-ID-{}", number + 1)).to_string();
-            let settle = till.settle(patient, HOSPITAL, "9.00".parse().expect("an amount")).without_own_account();
+            let patient =
+                PersonKey::new("sandbox").person("01", &format!("TEST-ID-{}", number + 1)).to_string();
+            let settle =
+                till.settle(patient, HOSPITAL, "9.00".parse().expect("an amount")).without_own_account();
             let settle = settle.reference(hospital.msgid()).bill(row.text("setl_id")).med_type("11");
             let paid = settle.send().await.expect("an answer").done().expect("it is paid");
             if number == 1 {

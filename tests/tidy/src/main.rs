@@ -219,7 +219,7 @@ fn no_folder_of_the_node_imports_one_above_it() {
         "console",
         "service",
         "tasks",
-        "shared",
+        "peers",
         "autopilot",
         "notary",
         "offline",
@@ -243,6 +243,36 @@ fn no_folder_of_the_node_imports_one_above_it() {
         let above = imported.iter().find(|other| other.first().is_some_and(|name| layer(name) < own));
         assert!(above.is_none(), "{} imports {above:?}, which lies above it", paths[&module]);
     }
+}
+
+/// A method needs no import, so one that is added from another layer would hide a dependency from the check above.
+#[test]
+fn the_types_of_the_node_have_their_methods_in_their_own_layer() {
+    let (texts, paths) = modules("node/src");
+    let name = |rest: &str| rest.split(|letter: char| !letter.is_alphanumeric()).next().map(str::to_owned);
+    let mut checked = 0;
+    for (module, text) in &texts {
+        let blocks = text.lines().filter(|line| !line.contains(" for "));
+        let blocks = blocks
+            .filter_map(|line| line.strip_prefix("impl ").or(line.strip_prefix("impl<")?.split("> ").nth(1)));
+        for own in blocks.filter_map(name) {
+            let defines = |text: &String| {
+                let definitions = ["struct ", "enum "].into_iter().flat_map(|word| text.split(word).skip(1));
+                definitions.filter_map(name).any(|defined| defined == own)
+            };
+            let is_in_layer =
+                texts.iter().any(|(other, text)| other.first() == module.first() && defines(text));
+            assert!(is_in_layer, "{} adds methods to {own}, which another layer defines", paths[module]);
+            checked += 1;
+        }
+    }
+    assert!(checked > 50, "only {checked} blocks were found");
+    assert_eq!(naming("node/src", "impl Shared"), ["node/src/service/shared.rs"]);
+}
+
+#[test]
+fn a_running_node_waits_for_no_disk_with_a_reader() {
+    assert_eq!(naming("node/src", "offline_reader"), ["node/src/offline/backup.rs"]);
 }
 
 /// The refusals of the contract with their numbers, in order.

@@ -99,7 +99,7 @@ async fn exports_that_repeat_themselves_are_loaded() {
     let secured = Secured::with_two_employees().await;
     let jiangsu = secured.cluster.acting_as(Caller::province("32"));
     let last_export = || {
-        let state = secured.cluster.node.state().reader().expect("a ledger");
+        let state = secured.cluster.node.state().offline_reader().expect("a ledger");
         ledger::query::exports::last_exports(&state)
     };
 

@@ -358,7 +358,7 @@ async fn a_death_or_a_limit_under_an_unknown_heading_is_not_ignored() {
 async fn rejected_rows_and_conflicts_do_not_count_as_an_export() {
     let secured = Secured::with_employees(1).await;
     let last_export = || {
-        let state = secured.cluster.node.state().reader().expect("a ledger");
+        let state = secured.cluster.node.state().offline_reader().expect("a ledger");
         ledger::query::exports::last_exports(&state)
     };
     let before = last_export();

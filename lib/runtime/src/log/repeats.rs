@@ -11,9 +11,6 @@ use tracing::{Event, Level, Subscriber};
 use tracing_subscriber::Layer;
 use tracing_subscriber::layer::Context;
 
-/// The published name of this module in log lines and in `log.level`.
-const LOG_TARGET: &str = "program::log::repeats";
-
 /// The interval of the lines with the number of repetitions.
 const REPORT_INTERVAL: Duration = Duration::from_secs(60);
 /// The number of characters of a warning's message, and of its fields, that such a line quotes.
@@ -77,9 +74,9 @@ impl Repeats {
         for Repetition { level, text, times, .. } in self.take_due(Instant::now()) {
             match level {
                 Level::ERROR => {
-                    tracing::error!(target: LOG_TARGET, times, "repeated within a minute: {text}")
+                    tracing::error!(times, "repeated within a minute: {text}")
                 }
-                _ => tracing::warn!(target: LOG_TARGET, times, "repeated within a minute: {text}"),
+                _ => tracing::warn!(times, "repeated within a minute: {text}"),
             }
         }
     }
@@ -88,7 +85,7 @@ impl Repeats {
 impl<S: Subscriber> Layer<S> for Repeats {
     fn event_enabled(&self, event: &Event<'_>, _context: Context<'_, S>) -> bool {
         let metadata = event.metadata();
-        if *metadata.level() > Level::WARN || metadata.target() == LOG_TARGET {
+        if *metadata.level() > Level::WARN || metadata.target() == module_path!() {
             return true;
         }
         let mut text = EventText::default();

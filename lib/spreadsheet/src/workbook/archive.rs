@@ -42,7 +42,10 @@ pub(super) fn check(file: &[u8]) -> Result<bool, String> {
     }
     if settings.is_empty() && file.len() > MAX_OTHER_FILE_BYTES {
         let max_mib = MAX_OTHER_FILE_BYTES >> 20;
-        return Err(tr!("it is damaged, or has more than {most} MiB and is not xlsx: save it as xlsx or csv", max_mib));
+        return Err(tr!(
+            "it is damaged, or has more than {most} MiB and is not xlsx: save it as xlsx or csv",
+            max_mib
+        ));
     }
     Ok([r#"fullCalcOnLoad="1""#, r#"fullCalcOnLoad="true""#].iter().any(|flag| settings.contains(flag)))
 }

@@ -30,7 +30,8 @@ impl NumberFormat {
         // A format such as `0!.0,"万"` divides what it shows, by a literal point or by a comma after the digits. Its
         // number is still in yuan.
         let has_literal_point = ["!.", "\\.", "\".\""].iter().any(|point| code.contains(point));
-        let divides = has_literal_point || code.rsplit(['0', '#']).next().is_some_and(|end| end.starts_with(','));
+        let divides =
+            has_literal_point || code.rsplit(['0', '#']).next().is_some_and(|end| end.starts_with(','));
         match ["万", "亿", "千元", "百元"].into_iter().find(|unit| code.contains(unit)) {
             Some(unit) if !divides => NumberFormat::Unit(unit),
             _ => NumberFormat::Plain,

@@ -39,14 +39,18 @@ fn first_sheet_csv(file: &[u8]) -> Result<String, String> {
 /// A workbook as other programs write it, with this XML for its rows, its shared texts and its settings.
 fn handwritten_workbook(rows: &str, texts: &str, settings: &str) -> Vec<u8> {
     let link = |kind: &str, to: &str| {
-        format!(r#"<Relationships><Relationship Id="{kind}" Type="a/relationships/{kind}" Target="{to}"/></Relationships>"#)
+        format!(
+            r#"<Relationships><Relationship Id="{kind}" Type="a/relationships/{kind}" Target="{to}"/></Relationships>"#
+        )
     };
     let mut file = zip::ZipWriter::new(Cursor::new(Vec::new()));
     for (name, xml) in [
         ("_rels/.rels", link("officeDocument", "xl/workbook.xml")),
         (
             "xl\\workbook.xml",
-            format!(r#"<x:workbook><x:sheets><x:sheet name="A" q:id="worksheet"/></x:sheets>{settings}</x:workbook>"#),
+            format!(
+                r#"<x:workbook><x:sheets><x:sheet name="A" q:id="worksheet"/></x:sheets>{settings}</x:workbook>"#
+            ),
         ),
         ("xl/_rels/workbook.xml.rels", format!("\u{feff}{}", link("worksheet", "/xl/worksheets/Sheet.xml"))),
         ("xl/worksheets/sheet.xml", format!("<x:worksheet><x:sheetData>{rows}</x:sheetData></x:worksheet>")),
@@ -106,11 +110,9 @@ fn the_xml_of_other_programs_is_read() {
         first_sheet_csv(&handwritten_workbook(rows, texts, "")).as_deref(),
         Ok("\nA&B C,,true\n\n,\u{2}2026-10-03,,<1>\n")
     );
-    for wrong in [
-        r#"<row><c t="s"><v>2</v></c></row>"#,
-        r#"<c r="A2"><v>1</v></c><c r="A1"><v>1</v></c>"#,
-        "<row><c>",
-    ] {
+    for wrong in
+        [r#"<row><c t="s"><v>2</v></c></row>"#, r#"<c r="A2"><v>1</v></c><c r="A1"><v>1</v></c>"#, "<row><c>"]
+    {
         assert_eq!(first_sheet_csv(&handwritten_workbook(wrong, texts, "")), Err(damaged()));
     }
     let mut file = handwritten_workbook("<row><c><v>98.60</v></c></row>", "", "");

@@ -71,12 +71,19 @@ impl LastRestore {
 
     /// [`LastRestore::lost_after`], or that of an earlier restore with which one of these provinces or the institution has not
     /// caught up.
-    pub fn unfinished_loss(&self, state: &State, provinces: &[Province], institution: Option<Institution>) -> Stamp {
+    pub fn unfinished_loss(
+        &self,
+        state: &State,
+        provinces: &[Province],
+        institution: Option<Institution>,
+    ) -> Stamp {
         let Some(activation) = state.activation_of(level::CATCH_UP) else { return self.lost_after };
         let reports = provinces.iter().map(|province| reports_of(state, *province));
-        let file = institution.filter(|code| self.awaits_file(state, *code)).map(|code| last_file(state, code));
+        let file =
+            institution.filter(|code| self.awaits_file(state, *code)).map(|code| last_file(state, code));
         let reports = reports.map(|reports| reports.reported.or(reports.withdrawn)).chain(file);
-        let Some(mut time) = reports.map(|report| report.map_or(activation.at, |report| report.at)).min() else {
+        let Some(mut time) = reports.map(|report| report.map_or(activation.at, |report| report.at)).min()
+        else {
             return self.lost_after;
         };
         // A cluster that was running at a time has no index beyond the limit of that time. Its payments lead on to later times.
@@ -140,7 +147,8 @@ fn reports_of(state: &State, province: Province) -> CatchUp {
 
 /// The last entry of an institution's file, under any of its codes.
 fn last_file(state: &State, institution: Institution) -> Option<Moment> {
-    let files = state.codes_sharing_bills(institution).filter_map(|code| state.institutions.get(code)?.caught_up);
+    let files =
+        state.codes_sharing_bills(institution).filter_map(|code| state.institutions.get(code)?.caught_up);
     files.max_by_key(|file| file.position)
 }
 

@@ -57,8 +57,10 @@ impl Verb for RegisterInstitution {
                 }
             }
             None => {
-                let caught_up = state.provinces.get(area.province()).and_then(|record| record.catch_up?.reported);
-                let record = InstitutionRecord { kind, area, wallet_open, suspended: None, lineage: None, caught_up };
+                let caught_up =
+                    state.provinces.get(area.province()).and_then(|record| record.catch_up?.reported);
+                let record =
+                    InstitutionRecord { kind, area, wallet_open, suspended: None, lineage: None, caught_up };
                 state.institutions.add(institution, record);
             }
         }

@@ -43,9 +43,11 @@ impl Verb for ReportCaughtUp {
             let number = state.institutions.find(institution).ok_or(Refusal::InstitutionUnknown)?;
             state.institutions[number].caught_up = now;
         } else if self.withdrawn {
-            state.provinces.get_or_default(self.province).catch_up = Some(CatchUp { reported: None, withdrawn: now });
+            state.provinces.get_or_default(self.province).catch_up =
+                Some(CatchUp { reported: None, withdrawn: now });
         } else {
-            state.provinces.get_or_default(self.province).catch_up = Some(CatchUp { reported: now, ..before });
+            state.provinces.get_or_default(self.province).catch_up =
+                Some(CatchUp { reported: now, ..before });
         }
         Ok(Events::new())
     }

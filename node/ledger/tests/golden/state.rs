@@ -58,9 +58,10 @@ fn registers(state: &mut State) {
     state.areas.set(area, AreaRecord { openings, terms: vec![(AT, area_terms())] });
     let kind = InstitutionKind::Pharmacy;
     let suspended = Some(suspension());
-    state
-        .institutions
-        .add(hospital(), InstitutionRecord { kind, area, wallet_open: true, suspended, lineage: None, caught_up: None });
+    state.institutions.add(
+        hospital(),
+        InstitutionRecord { kind, area, wallet_open: true, suspended, lineage: None, caught_up: None },
+    );
     state.calendars.get_or_default(2026).holidays.push(Day(1));
     let versions = vec![(AT, Tariff::NotOffered), (AT, Tariff::Exactly(fen(1)))];
     state.tariffs.set((area, Premium::Care, 2026), TariffRecord { versions });

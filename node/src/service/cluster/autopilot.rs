@@ -27,11 +27,11 @@ impl ClusterService {
         let committed = self.shared.consensus.set_members(members, &raft_status).await;
         let index = committed.map_err(|error| membership_changing(&error))?;
         // This node sees the new settings before the operator's next command can move the lead.
-        self.shared.led_ago();
+        self.shared.tasks.autopilot.led_ago();
 
         let change = describe(settings.as_ref());
         tracing::info!(change, by = operator, index, "the autopilot is set");
-        if let Some(trail) = self.shared.admin_log.get() {
+        if let Some(trail) = &self.shared.admin_log {
             trail.record(&operator, &change, &format!("at index {index}"));
         }
         Ok(pb::SetAutopilotResponse { index })

@@ -5,10 +5,10 @@
 
 use super::{ClusterService, POLL_INTERVAL};
 use crate::listener::Origin;
+use crate::peers::{NEWEST_DIGEST, STATUS_TIMEOUT, StatusDetail};
 use crate::raft::clocks::describe_skew;
 use crate::raft::{Member, NodeId, RaftStatus};
-use crate::service::node_status::STATUS_TIMEOUT;
-use crate::shared::{NEWEST_DIGEST, StatusDetail};
+use crate::service::{node_status, revocations};
 use crate::trust::identity::{Identity, NODES_PER_PROVINCE, province_code};
 use ledger::Province;
 use proto::status;
@@ -60,7 +60,7 @@ impl ClusterService {
     ) -> Result<u64, Status> {
         let index = commit.await.map_err(|error| membership_changing(&error))?;
         tracing::info!(node, change = description, by = operator, index, "the members have changed");
-        if let Some(log) = self.shared.admin_log.get() {
+        if let Some(log) = &self.shared.admin_log {
             log.record(operator, &format!("node/{node} {description}"), &format!("at index {index}"));
         }
         Ok(index)
@@ -179,8 +179,9 @@ impl ClusterService {
                 format!("node {node} at {}, its address for other nodes: {}", member.peer, reason.message());
             status::status(Reason::MemberAbsent, &message)
         };
-        let ask =
-            || self.shared.fetch_status_at(node, member, NEWEST_DIGEST, StatusDetail::Full, JOIN_TIMEOUT);
+        let ask = || {
+            self.shared.peers.fetch_status_at(node, member, NEWEST_DIGEST, StatusDetail::Full, JOIN_TIMEOUT)
+        };
         let response = match ask().await {
             // The pool may still have a connection from an earlier time at this address, which has ended.
             Err(status) if status.code() != tonic::Code::DeadlineExceeded => ask().await,
@@ -200,7 +201,7 @@ impl ClusterService {
             );
             return Err(status::status(Reason::MemberTooOld, &message));
         }
-        self.shared.send_revocation_lists(node, member).await.map_err(absent)
+        revocations::send(&self.shared, node, member).await.map_err(absent)
     }
 
     pub(super) async fn handle_move(
@@ -230,7 +231,7 @@ impl ClusterService {
         }
         let promoted = self.shared.consensus.promote(node, &raft_status);
         let index = self.commit_change(promoted, node, "is now a voter", &operator).await?;
-        Ok(pb::PromoteResponse { index, margin: self.shared.cluster_status().await.margin })
+        Ok(pb::PromoteResponse { index, margin: node_status::of_cluster(&self.shared).await.margin })
     }
 
     pub(super) async fn handle_demote(
@@ -266,7 +267,7 @@ impl ClusterService {
         }
         let demoted = self.shared.consensus.demote(node, &raft_status);
         let index = self.commit_change(demoted, node, "is no longer a voter", &operator).await?;
-        Ok(pb::DemoteResponse { index, margin: self.shared.cluster_status().await.margin })
+        Ok(pb::DemoteResponse { index, margin: node_status::of_cluster(&self.shared).await.margin })
     }
 
     pub(super) async fn handle_remove(

@@ -11,8 +11,8 @@
 use crate::raft::network::SNAPSHOT_TIMEOUT;
 use crate::raft::transport::{ConnectionPool, PeerChannel, TrafficClass};
 use crate::raft::{Member, NodeId, SnapshotProgress};
+use crate::service::shared::Shared;
 use crate::service::{check_free_space, task_status};
-use crate::shared::Shared;
 use bytes::Bytes;
 use futures::StreamExt;
 use futures::future::join_all;
@@ -162,7 +162,15 @@ pub(super) async fn fetch_from_leader(
     let incoming = opened.await.map_err(task_status)?.map_err(data_loss)?;
     let incoming =
         incoming.ok_or_else(|| status::status(Reason::Overloaded, "another snapshot is being received"))?;
-    fetch_missing_parts(incoming, &list, &shared.pool, &shared.snapshot_progress, leader, members).await
+    fetch_missing_parts(
+        incoming,
+        &list,
+        &shared.pool,
+        &shared.tasks.health.snapshot_progress,
+        leader,
+        members,
+    )
+    .await
 }
 
 /// Pulls a member's snapshot to repair a node that has no state. The snapshot covers at least `index`.

@@ -7,8 +7,8 @@ use super::PeerService;
 use super::fetch_parts::fetch_from_leader;
 use crate::raft::SnapshotProgress;
 use crate::raft::network::SNAPSHOT_TIMEOUT;
+use crate::service::shared::Shared;
 use crate::service::{check_free_space, task_status};
-use crate::shared::Shared;
 use proto::status;
 use proto::v1::{self as pb, Reason};
 use state::Snapshot;
@@ -67,7 +67,7 @@ impl PeerService {
         let members = first.members.clone();
         let leader = first.header.as_ref().map_or(0, |header| header.from);
 
-        let path = write_chunks(first, chunks, path, &self.shared.snapshot_progress).await?;
+        let path = write_chunks(first, chunks, path, &self.shared.tasks.health.snapshot_progress).await?;
         let fetched = if Snapshot::is_list(&path) {
             Some(fetch_from_leader(&self.shared, path.clone(), leader, &members).await?)
         } else {
@@ -79,7 +79,7 @@ impl PeerService {
         let shared = self.shared.clone();
         let installed = host::spawn(async move {
             let (incoming, snapshot) = fetched.unzip();
-            let _guards = (guard, incoming, shared.snapshot_progress.begin_install());
+            let _guards = (guard, incoming, shared.tasks.health.snapshot_progress.begin_install());
             let state = shared.state.clone();
             // A damaged file is deleted, so that the next transfer starts from the beginning.
             let verify = move || state.verify_received(&path).inspect_err(|_| state.discard_received(&path));
@@ -87,7 +87,7 @@ impl PeerService {
                 host::blocking(move || snapshot.map_or_else(verify, Ok)).await.map_err(task_status)?;
             let snapshot = verified.map_err(|fault| Status::data_loss(fault.to_string()))?;
             let installed = shared.consensus.on_snapshot(&vote, snapshot).await;
-            shared.snapshot_progress.clear();
+            shared.tasks.health.snapshot_progress.clear();
             installed
         });
         installed.await.map_err(task_status)?

@@ -4,8 +4,8 @@
 //! names of their parts, and then fetches the parts that it lacks. `fetch_parts` is the peer's side.
 
 use crate::raft::NodeId;
+use crate::service::shared::Shared;
 use crate::service::task_status;
-use crate::shared::Shared;
 use bytes::Bytes;
 use host::fault::Fault;
 use ledger::codec;

@@ -77,7 +77,7 @@ impl QueryCall<'_> {
     /// Refuses the accounts of others. Refuses unknown codes, too, because an empty list would hide a typing
     /// error.
     fn check_keeper(&self, keeper: Keeper) -> Answered<()> {
-        let state = self.shared.reader()?;
+        let state = self.reader()?;
         let (caller, is_known, message) = match keeper {
             Keeper::Area(area) => {
                 (Caller::Agency(area), state.areas.get(area).is_some(), "the area is not registered")

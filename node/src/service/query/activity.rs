@@ -87,7 +87,7 @@ impl QueryCall<'_> {
         if !latest.is_empty() {
             self.note_access(&filter.description());
         }
-        let header = Some(self.shared.reply_header(&self.shared.reader()?));
+        let header = Some(self.shared.reply_header(&self.reader()?));
         Ok(pb::GetActivityResponse { header, latest, older, ..figures })
     }
 
@@ -136,7 +136,7 @@ impl QueryCall<'_> {
         {
             return None;
         }
-        match Bill::of_payment(state, payment).disclosure(state, &self.viewer) {
+        match Bill::of_payment(state, payment).disclosure(state, self.viewer) {
             Disclosure::Whole => whole_matches.then(|| self.payment_details(state, payment)),
             Disclosure::Parts(_) => Some(self.payment_details(state, payment)).filter(|part| {
                 filter.matches_sums(wire::amount_from_proto("amount", &part.amount).ok(), part.state())
@@ -148,13 +148,14 @@ impl QueryCall<'_> {
     fn national_figures(&self) -> Answered<pb::GetActivityResponse> {
         let shared = &self.shared;
         let now = shared.consensus.time();
-        let recent = shared.activity.recent(&shared.state, now).map_err(fault_status)?;
+        let recent =
+            shared.counters.activity.recent(&shared.state, self.attempt, now).map_err(fault_status)?;
         let refused = shared.state.decisions().refused_by_second;
         let until = now.0 / 1_000;
         let refusals = until.saturating_sub(ACTIVITY_SECONDS)..until;
         let sees_sums = self.viewer.authorize_area_sums().is_ok();
         let flows = recent.flows.into_iter().filter(|_| sees_sums);
-        let reader = shared.reader()?;
+        let reader = self.reader()?;
         let midnight = now.day().start();
         let before_today = reader.payments.partition_point(|payment| payment.at < midnight);
         Ok(pb::GetActivityResponse {

@@ -40,7 +40,7 @@ impl QueryCall<'_> {
             return Ok(AreaFilter { area: None, is_own: false });
         }
         let area = wire::area_from_proto("area", area).map_err(invalid_field)?;
-        let is_own = self.viewer.is_party(&*self.shared.reader()?, &Parties::area(area));
+        let is_own = self.viewer.is_party(&*self.reader()?, &Parties::area(area));
         Ok(AreaFilter { area: Some(area), is_own })
     }
 
@@ -146,7 +146,7 @@ impl QueryCall<'_> {
 
     pub async fn get_fund(&self, request: pb::GetFundRequest) -> Answered<pb::GetFundResponse> {
         let province = wire::province_from_proto("province", &request.province).map_err(invalid_field)?;
-        self.viewer.authorize_provinces(&*self.shared.reader()?, &[Some(province)])?;
+        self.viewer.authorize_provinces(&*self.reader()?, &[Some(province)])?;
         let month = match request.month.as_str() {
             "" => None,
             month => Some(wire::month_from_proto("month", month).map_err(invalid_field)?),

@@ -200,7 +200,7 @@ impl QueryCall<'_> {
         let mut indexes: Vec<u64> = found.keys().map(|position| position.index).collect();
         indexes.dedup();
         for index in indexes {
-            let _turn = self.shared.scans.turn(self.viewer.origin).await;
+            let _turn = self.shared.limits.scans.turn(self.viewer.origin).await;
             let state = self.shared.state.clone();
             let viewer = self.viewer.clone();
             let read = host::blocking(move || -> Answered<_> {

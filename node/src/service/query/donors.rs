@@ -28,7 +28,7 @@ impl QueryCall<'_> {
 
         if let Some(header) = &mut response.header {
             // The messages of a leader that has lost its quorum do not make an answer current.
-            let unconfirmed = self.shared.progress.stalls.lock().read_index.stalled_for();
+            let unconfirmed = self.shared.tasks.health.progress.stalls.lock().read_index.stalled_for();
             header.age_ms = header.age_ms.max(unconfirmed.as_millis() as u64);
             if header.age_ms > proto::MAX_DONOR_CHECK_AGE_MS && response.has_no_donors {
                 self.count_stale_answer();
@@ -41,7 +41,7 @@ impl QueryCall<'_> {
     /// after a leader with a quorum has told it, since its start, how far the log goes.
     fn known_commit(&self) -> Level {
         let status = self.shared.consensus.status();
-        let confirmed = self.shared.progress.committed.load(Ordering::Relaxed);
+        let confirmed = self.shared.tasks.health.progress.committed.load(Ordering::Relaxed);
         if confirmed > 0 && status.members.contains_key(&status.node) {
             Level::AtLeast(confirmed.max(status.committed))
         } else {
@@ -50,7 +50,7 @@ impl QueryCall<'_> {
     }
 
     fn count_stale_answer(&self) {
-        let due = self.shared.stale_donor_checks.lock().record();
+        let due = self.shared.counters.stale_donor_checks.lock().record();
         if let Some(count) = due {
             tracing::warn!(
                 count,

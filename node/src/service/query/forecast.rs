@@ -31,11 +31,11 @@ impl QueryCall<'_> {
             .map_err(|error| status::bad_field(&format!("transaction.{}", error.field), &error.problem))?;
         authorize_transaction(self.shared, self.viewer.identity(), &transaction).await?;
         self.wait_until_fresh(request.consistency.as_ref()).await?;
-        let outcome = self.shared.state.forecast(now, &transaction).map_err(fault_status)?;
+        let outcome = self.shared.state.forecast(self.attempt, now, &transaction).map_err(fault_status)?;
         let outcome = outcome.ok_or_else(|| status::bad_field("transaction.call", MEETS_BUG))?;
 
         let fields = TRANSACTION.write_short(&message);
-        let reader = self.shared.reader()?;
+        let reader = self.reader()?;
         let mut persons = Vec::new();
         add_named_persons(&reader, "", &fields, &mut persons);
         if let Outcome::Done(events) = &outcome {

@@ -22,7 +22,7 @@ impl QueryCall<'_> {
         let province = wire::province_if_given("province", &request.province).map_err(invalid_field)?;
         let AreaFilter { area, is_own } = self.area_filter(&request.area)?;
         if !is_own {
-            self.viewer.authorize_provinces(&*self.shared.reader()?, &[province])?;
+            self.viewer.authorize_provinces(&*self.reader()?, &[province])?;
         }
         let province = province.or(area.map(|area| area.province()));
         let filter = format!("movements {} {}{}", request.month, request.province, request.area);
@@ -32,7 +32,7 @@ impl QueryCall<'_> {
         self.note_access(&format!("the payments between areas in {}", request.month));
 
         self.wait_until_fresh(request.consistency.as_ref()).await?;
-        let header = self.shared.reply_header(&self.shared.reader()?);
+        let header = self.shared.reply_header(&self.reader()?);
         let is_wanted = |row: &Movement| {
             (request.with_local || !row.is_local()) && province.is_none_or(|province| row.concerns(province))
         };
@@ -45,7 +45,7 @@ impl QueryCall<'_> {
             found.next = None;
         }
         found.rows.retain(|row| area.is_none_or(|area| row.payer == area || row.payee == area));
-        let state = self.shared.reader()?;
+        let state = self.reader()?;
         for row in &mut found.rows {
             let is_payee = || {
                 row.kind != MovementKind::Portability

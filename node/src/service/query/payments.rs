@@ -33,7 +33,7 @@ impl QueryCall<'_> {
         let hold = state.holds.find(id).filter(|hold| self.viewer.may_see(&state, *hold));
         let hold =
             hold.ok_or_else(|| not_found("there is no such hold, or this certificate may not see it"))?;
-        let hold = match Bill::of_hold(&state, hold).disclosure(&state, &self.viewer) {
+        let hold = match Bill::of_hold(&state, hold).disclosure(&state, self.viewer) {
             Disclosure::Whole => wire::hold_to_proto(&state, hold),
             Disclosure::Parts(parts) => parts.hold(&state, hold),
         };
@@ -50,7 +50,7 @@ impl QueryCall<'_> {
         let refund = refund.ok_or_else(absent)?;
         let payment = state.refunds[refund].payment;
         let whole = wire::payment_to_proto(&state, payment);
-        let (refund, payment) = match Bill::of_payment(&state, payment).disclosure(&state, &self.viewer) {
+        let (refund, payment) = match Bill::of_payment(&state, payment).disclosure(&state, self.viewer) {
             Disclosure::Whole => (wire::refund_to_proto(&state, refund), whole),
             Disclosure::Parts(parts) => {
                 (parts.refund(&state, refund).ok_or_else(absent)?, parts.payment(&state, payment, whole))
@@ -81,7 +81,7 @@ impl QueryCall<'_> {
         let visible = payments.filter(|payment| self.may_see_invoice(&state, *payment));
         let payments: Vec<_> = visible.map(|payment| self.payment_details(&state, payment)).collect();
         payments.iter().for_each(|payment| self.note_payment(payment));
-        let restore = self.shared.last_restore(&state);
+        let restore = self.shared.restore.get(&state);
         let lost_after = restore.map(|restore| wire::stamp_to_proto(restore.lost_after));
         let is_party = self.viewer.is_party(&state, &Parties::institution(institution));
         let may_be_lost = is_party && catch_up::may_be_lost(&state, restore, institution, reference);
@@ -94,7 +94,7 @@ impl QueryCall<'_> {
     /// trying.
     fn may_see_invoice(&self, state: &State, payment: PaymentNo) -> bool {
         self.viewer.may_see(state, payment)
-            && match Bill::of_payment(state, payment).disclosure(state, &self.viewer) {
+            && match Bill::of_payment(state, payment).disclosure(state, self.viewer) {
                 Disclosure::Whole => true,
                 Disclosure::Parts(parts) => parts.has_invoice(),
             }
@@ -102,7 +102,7 @@ impl QueryCall<'_> {
 
     /// What the viewer sees of a payment, with the reasons for its cash, its refunds, and its shares in the clearing.
     pub fn payment_details(&self, state: &State, payment: PaymentNo) -> pb::Payment {
-        let disclosure = Bill::of_payment(state, payment).disclosure(state, &self.viewer);
+        let disclosure = Bill::of_payment(state, payment).disclosure(state, self.viewer);
         let refunds: Vec<RefundNo> = history::refunds(state, payment).take(MAX_REFUNDS).collect();
         let sees_all_lines = self.viewer.authorize_area_sums().is_ok();
         let shares = movements::shares(state, payment, &refunds).into_iter().filter_map(|(key, fen)| {

@@ -5,8 +5,8 @@ use super::{Answered, QueryCall, invalid_field, not_found};
 use crate::listener::Origin;
 use crate::service::authorization::Parties;
 use crate::service::long_answer::{self, AnswerSender, Kind};
+use crate::service::shared::Shared;
 use crate::service::task_status;
-use crate::shared::Shared;
 use ::ledger::query::reconcile::{DayPage, ReconcileRow, Reconciler, Totals, page};
 use ::ledger::{Caller, Day, Position, Stamp};
 use proto::status;
@@ -64,14 +64,14 @@ impl QueryCall<'_> {
         }
         let shared = self.shared.clone();
         let origin = self.viewer.origin;
-        long_answer::open(&self.shared.answers, origin, Kind::Reconciliation, async move |sender| {
+        long_answer::open(&self.shared.limits.answers, origin, Kind::Reconciliation, async move |sender| {
             send_rows(&shared, origin, query, &sender).await
         })
     }
 
     /// Refuses unknown codes and future dates, because an empty result would hide a typing error.
     fn check_query(&self, who: Reconciler, day: Day) -> Result<(), Status> {
-        let reader = self.shared.reader()?;
+        let reader = self.reader()?;
         let (is_known, is_party, message) = match who {
             Reconciler::Institution(code) => {
                 let is_known = reader.institutions.find(code).is_some();
@@ -125,11 +125,11 @@ async fn scan(
     query: ReconcileQuery,
     after: Option<Position>,
 ) -> Result<Step, Status> {
-    let _turn = shared.scans.turn(origin).await;
+    let _turn = shared.limits.scans.turn(origin).await;
     let shared = shared.clone();
     let step = host::blocking(move || {
-        retry_blocking(|| {
-            let reader = shared.reader()?;
+        retry_blocking(|attempt| {
+            let reader = shared.reader(attempt)?;
             let day_over = is_over(&shared, reader.time(), query.day);
             let page = page(&reader, query.who, query.day, after, ROWS_PER_STEP);
             Ok(Step { header: shared.reply_header(&reader), day_over, page })

@@ -57,7 +57,7 @@ impl QueryCall<'_> {
                 withdrawn_at = catch_up::withdrawn_at(&reader, institution).map(wire::stamp_to_proto);
             }
         }
-        let restore = self.shared.last_restore(&reader).map(|restore| {
+        let restore = self.shared.restore.get(&reader).map(|restore| {
             let mut provinces = restore.provinces_catching_up(&reader);
             let catching_up = provinces.iter().map(ToString::to_string).collect();
             // A gateway's claims must not wait for the earlier loss of another province.
@@ -66,7 +66,11 @@ impl QueryCall<'_> {
                 lost_bills,
                 withdrawn_at,
                 restored_at: Some(wire::stamp_to_proto(restore.at)),
-                lost_after: Some(wire::stamp_to_proto(restore.unfinished_loss(&reader, &provinces, own_institution))),
+                lost_after: Some(wire::stamp_to_proto(restore.unfinished_loss(
+                    &reader,
+                    &provinces,
+                    own_institution,
+                ))),
                 awaits_file: own_institution.is_some_and(|code| restore.awaits_file(&reader, code)),
                 catching_up,
             }

@@ -54,7 +54,7 @@ impl QueryCall<'_> {
                     .persons
                     .fetch(relations.iter().flat_map(|relation| [relation.donor, relation.beneficiary]));
                 for (payment, ..) in payments {
-                    rows.extend(aid::parts(state, &self.viewer, payment));
+                    rows.extend(aid::parts(state, self.viewer, payment));
                     left.start += 1;
                     if rows.len() >= limit {
                         break;

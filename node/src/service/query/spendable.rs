@@ -32,12 +32,15 @@ impl QueryCall<'_> {
             let own = wire::spendable_to_proto(state, person, &spendable(state, person, institution));
             Some(pb::Spendable { given: given_sources(state, person), ..own })
         };
-        let (index, found) =
-            self.shared.state.dry_run(now, |entry| query(entry.state())).map_err(fault_status)?;
+        let (index, found) = self
+            .shared
+            .state
+            .dry_run(self.attempt, now, |entry| query(entry.state()))
+            .map_err(fault_status)?;
         let found =
             found.ok_or_else(|| tonic::Status::internal("the query has met a bug in this version"))?;
         let spendable = Some(found.ok_or_else(|| not_found(NO_SUCH_PERSON))?);
-        let header = pb::ReplyHeader { index, ..self.shared.reply_header(&self.shared.reader()?) };
+        let header = pb::ReplyHeader { index, ..self.shared.reply_header(&self.reader()?) };
         Ok(pb::GetSpendableResponse { header: Some(header), spendable })
     }
 }

@@ -1,12 +1,12 @@
 //! The other nodes as sources of journal records: finds one that has them, and verifies what it sends.
 
+use super::Backfill;
 use crate::notary::{Anchor, PageProof, Verifier};
+use crate::peers::{NEWEST_DIGEST, StatusDetail};
 use crate::raft::{Member, NodeId};
-use crate::shared::{NEWEST_DIGEST, Shared, StatusDetail};
 use host::fault::Fault;
 use state::{FetchedRecords, Gap};
 use std::collections::VecDeque;
-use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::timeout;
 
@@ -17,20 +17,24 @@ const MAX_BLANK_ENTRIES: u64 = 1 << 10;
 
 /// The nodes that answer, in the order in which they are asked.
 pub(super) struct Sources<'a> {
-    shared: &'a Arc<Shared>,
+    task: &'a Backfill,
     nodes: VecDeque<(NodeId, Member)>,
 }
 
 impl Sources<'_> {
     /// Finds the nodes that answer. The order is random, so that the load spreads, and the leader comes last.
-    pub(super) async fn find(shared: &Arc<Shared>) -> Sources<'_> {
-        let answered = shared.call_members(|shared, node, member| async move {
-            shared.fetch_status(node, &member, NEWEST_DIGEST, StatusDetail::Short).await.ok().map(|_| member)
+    pub(super) async fn find(task: &Backfill) -> Sources<'_> {
+        let answered = task.peers.call_all(|node, member| async move {
+            task.peers
+                .fetch_status(node, &member, NEWEST_DIGEST, StatusDetail::Short)
+                .await
+                .ok()
+                .map(|_| member)
         });
         let mut nodes: Vec<(NodeId, Member)> = answered.await.into_iter().collect();
-        let leader = shared.consensus.status().leader;
+        let leader = task.consensus.status().leader;
         nodes.sort_by_cached_key(|(node, _)| (Some(*node) == leader, host::random()));
-        Sources { shared, nodes: nodes.into() }
+        Sources { task, nodes: nodes.into() }
     }
 
     /// An index of a range from which on some node has entries. That is the first one, or else the beginning of what the
@@ -62,16 +66,15 @@ impl Sources<'_> {
         max_bytes: u64,
     ) -> Result<Option<FetchedRecords>, Fault> {
         // The entries before a restore are not in the tree, so no page reaches across it.
-        let tree_start = self.shared.notary.log_index(0);
+        let tree_start = self.task.notary.log_index(0);
         if range.first < tree_start {
             range.last = range.last.min(tree_start - 1);
         }
-        let Some(verifier) = self.shared.notary.verifier(range.last).await else { return Ok(None) };
+        let Some(verifier) = self.task.notary.verifier(range.last).await else { return Ok(None) };
 
         for _ in 0..self.nodes.len() {
             let Some((node, member)) = self.nodes.pop_front() else { break };
-            let response =
-                self.shared.pool.fetch_journal_records(node, &member, range.first, max_bytes as u32);
+            let response = self.task.pool.fetch_journal_records(node, &member, range.first, max_bytes as u32);
             // A node that fails is not waited for again in this round.
             let Some(bytes) = response.await else { continue };
             let records = host::blocking(move || FetchedRecords::decode(bytes.into(), range)).await?;
@@ -107,7 +110,7 @@ impl Sources<'_> {
         let Some(proof) = self.fetch_proof(node, member, first, entries, anchor).await else {
             return Ok(false);
         };
-        let is_proved = self.shared.notary.accept_page(first, records.page.clone(), proof, anchor).await?;
+        let is_proved = self.task.notary.accept_page(first, records.page.clone(), proof, anchor).await?;
         if !is_proved && records.is_vouched {
             tracing::error!(
                 node,
@@ -126,9 +129,9 @@ impl Sources<'_> {
         entries: u64,
         anchor: Anchor,
     ) -> Option<PageProof> {
-        let size = self.shared.notary.leaf_position(first)?;
-        let before = self.shared.fetch_tree_ends(node, member, size, 0);
-        let after = self.shared.fetch_tree_ends(node, member, anchor.size, size + entries);
+        let size = self.task.notary.leaf_position(first)?;
+        let before = self.task.heads.fetch_tree_ends(node, member, size, 0);
+        let after = self.task.heads.fetch_tree_ends(node, member, anchor.size, size + entries);
         let (before, after) = timeout(PROOF_TIMEOUT, futures::future::join(before, after)).await.ok()?;
         Some(PageProof { ends: before?.levels, consistency: after?.consistency })
     }

@@ -33,7 +33,7 @@ impl State {
     pub async fn prefetch(&self, batch: &Batch) {
         let Ok((stamp, transactions)) = batch.content() else { return };
         for step in transactions.chunks(TRANSACTIONS_PER_STEP) {
-            retry(|| async { self.fetch_known_records(stamp, step, transactions.len()) }).await;
+            retry(|_| async { self.fetch_known_records(stamp, step, transactions.len()) }).await;
         }
 
         // The transactions of the cluster and of the nation are rare, and may do much work.
@@ -68,9 +68,9 @@ impl State {
     /// Returns true if anything was read.
     async fn fetch_by_dry_runs(&self, stamp: Stamp, transactions: &[&Transaction]) -> bool {
         let mut attempts = 0;
-        retry(|| {
+        retry(|attempt| {
             attempts += 1;
-            ready(overlap(transactions, |transaction| self.forecast(stamp, transaction)))
+            ready(overlap(transactions, |transaction| self.forecast(attempt, stamp, transaction)))
         })
         .await;
         attempts > 1

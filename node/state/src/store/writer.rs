@@ -169,7 +169,7 @@ impl CheckpointWriter<'_> {
 /// The bytes of parts, or none for a removed one. Their evicted records are read in parallel.
 fn encode(parts: &[Part]) -> Vec<Option<Vec<u8>>> {
     let mut encoded = vec![None; parts.len()];
-    retry_blocking(|| {
+    retry_blocking(|_| {
         let _on_miss = OnMiss::Unwind.enter();
         let remaining = parts.iter().zip(&mut encoded).filter(|(_, encoded)| encoded.is_none());
         overlap(remaining, |(part, encoded)| {

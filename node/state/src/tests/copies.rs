@@ -294,7 +294,8 @@ fn the_changes_of_any_node_continue_the_backup_of_any_other() {
             backup::restore_backup(&changes, restored.path()).expect("restored");
             let state = State::open(restored.path(), small_settings()).expect("open");
             assert!(
-                model::parts(&state.reader().expect("read")) == model::parts(&node.reader().expect("read"))
+                model::parts(&state.offline_reader().expect("read"))
+                    == model::parts(&node.offline_reader().expect("read"))
             );
         }
     }

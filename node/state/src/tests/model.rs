@@ -34,7 +34,9 @@ fn digests_answers_and_reopenings_are_those_of_a_plain_ledger() {
             let what = format!("seed {seed}, index {index}");
             if let Some((stamp, transaction, outcome)) = entry.first() {
                 assert_eq!(
-                    state.forecast(stamp, transaction).expect("forecast").as_ref(),
+                    crate::miss::retry_blocking(|attempt| state.forecast(attempt, stamp, transaction))
+                        .expect("forecast")
+                        .as_ref(),
                     Some(outcome),
                     "{what}"
                 );
@@ -45,7 +47,7 @@ fn digests_answers_and_reopenings_are_those_of_a_plain_ledger() {
             match rng.random_range(0..14) {
                 0 => state.checkpoint().expect("checkpoint"),
                 1 => {
-                    let actual = parts(&state.reader().expect("read"));
+                    let actual = parts(&state.offline_reader().expect("read"));
                     let expected = parts(&plain);
                     assert!(actual == expected, "{what}: other records");
                     seen.extend(actual.into_keys());
@@ -74,7 +76,7 @@ fn digests_answers_and_reopenings_are_those_of_a_plain_ledger() {
         log.assert_journal_matches(&state, "at the end").expect("journal");
         log.assert_replays_to_end(&state, &format!("seed {seed}"));
         let last = parts(&log.ledger);
-        assert!(parts(&state.reader().expect("read")) == last);
+        assert!(parts(&state.offline_reader().expect("read")) == last);
         let removed = seen.iter().filter(|name| !last.contains_key(*name)).count();
         let forgotten = log.ledger.past.forgotten_until_ms > 0;
         assert!(removed > 0 && forgotten, "nothing is ever removed: the log tries too little");
@@ -94,7 +96,7 @@ fn many_read_while_one_applies_and_checkpoints_run() {
             scope.spawn(|| {
                 while !done.load(Ordering::Relaxed) {
                     // A view is of one index, and the whole of it.
-                    let reader = state.reader().expect("read");
+                    let reader = state.offline_reader().expect("read");
                     let index = reader.applied().index();
                     let found = parts(&reader);
                     drop(reader);

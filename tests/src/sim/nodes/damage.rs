@@ -82,7 +82,7 @@ impl FlippedBit {
 /// Reads from the ledger of a node. A reader that meets corrupt data unwinds, and this returns the
 /// fault that has stopped the state.
 pub fn read_state<T>(state: &State, read: impl FnOnce(&Reader<'_>) -> T) -> Result<T, Fault> {
-    let reader = state.reader()?;
+    let reader = state.offline_reader()?;
     catch_unwind(AssertUnwindSafe(|| read(&reader)))
         .map_err(|panic| state.fault().borrow().clone().unwrap_or_else(|| resume_unwind(panic)))
 }

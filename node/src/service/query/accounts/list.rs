@@ -5,8 +5,8 @@
 
 use crate::listener::Origin;
 use crate::service::long_answer::{self, AnswerSender, Kind};
+use crate::service::shared::{Shared, until_stop};
 use crate::service::{fault_status, task_status};
-use crate::shared::{Shared, until_stop};
 use ::ledger::State;
 use proto::status;
 use proto::v1::{self as pb, Reason};
@@ -47,7 +47,7 @@ pub(super) fn open<L: AccountList>(
     list: L,
 ) -> Result<BoxStream<L::Message>, Status> {
     let owned = shared.clone();
-    long_answer::open(&shared.answers, origin, Kind::AccountList, async move |sender| {
+    long_answer::open(&shared.limits.answers, origin, Kind::AccountList, async move |sender| {
         tokio::select! {
             result = send_parts(&owned, list, &sender) => result,
             () = until_stop(owned.stopping.clone()) => Err(status::status(Reason::NodeStopping, "")),
@@ -67,7 +67,7 @@ async fn send_parts<L: AccountList>(
     let header = Some(pb::ReplyHeader {
         index: view.applied.index(),
         ledger_time: Some(wire::stamp_to_proto(view.applied.time)),
-        ..shared.reply_header(&shared.reader()?)
+        ..shared.read(|state| shared.reply_header(state)).await?
     });
     view.read(|state| list.begin(state));
     sender.send(list.message(Part { header, rows: Vec::new(), last: false })).await?;

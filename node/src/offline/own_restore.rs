@@ -1,0 +1,33 @@
+//! The restore that has created the cluster of a running node.
+
+use super::backup::{Restore, founded_at};
+use crate::raft::transport::ConnectionPool;
+use ledger::query::catch_up::LastRestore;
+use state::Reader;
+use std::sync::{Arc, OnceLock};
+
+/// Looks the restore up once, because every answer names it.
+pub(crate) struct OwnRestore {
+    pool: Arc<ConnectionPool>,
+    known: OnceLock<Option<LastRestore>>,
+}
+
+impl OwnRestore {
+    pub fn new(pool: Arc<ConnectionPool>) -> OwnRestore {
+        OwnRestore { pool, known: OnceLock::new() }
+    }
+
+    /// None if there was no restore, and while the node lacks the state that the restore has kept.
+    pub fn get(&self, state: &Reader<'_>) -> Option<LastRestore> {
+        if let Some(known) = self.known.get() {
+            return *known;
+        }
+        let cluster = self.pool.cluster()?;
+        let found = match Restore::of(&wire::cluster_to_proto(cluster)) {
+            Some(restore) if state.applied().index() < restore.to => return None,
+            Some(restore) => Some(LastRestore::new(state, founded_at(cluster), restore.to, restore.begins)),
+            None => None,
+        };
+        *self.known.get_or_init(|| found)
+    }
+}
