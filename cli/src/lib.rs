@@ -19,15 +19,13 @@ mod config;
 mod demo;
 #[cfg(test)]
 mod golden;
-mod json;
 mod log_filter;
 mod person_key;
+mod progress;
 #[cfg(test)]
 mod published_names;
 mod remote;
 mod scheme;
-mod show;
-mod temp_dir;
 #[cfg(test)]
 mod texts;
 mod version;

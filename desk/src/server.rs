@@ -4,6 +4,7 @@ use crate::desk::Desk;
 use crate::monitor;
 use crate::routes::{self, Peer};
 use axum::Router;
+use futures::future::BoxFuture;
 use hyper::Request;
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
@@ -32,11 +33,22 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl Desk {
     /// Serves until `stop` ends, and then until the requests in progress have their answers.
-    pub async fn serve(
+    ///
+    /// The futures are boxed, because an `async fn` is compiled in the crate that awaits it.
+    pub fn serve(
         self: Arc<Self>,
         listener: TcpListener,
         monitoring: Option<TcpListener>,
-        stop: impl Future<Output = ()>,
+        stop: BoxFuture<'_, ()>,
+    ) -> BoxFuture<'_, ()> {
+        Box::pin(self.serve_until(listener, monitoring, stop))
+    }
+
+    async fn serve_until(
+        self: Arc<Self>,
+        listener: TcpListener,
+        monitoring: Option<TcpListener>,
+        stop: BoxFuture<'_, ()>,
     ) {
         let shutdown = GracefulShutdown::new();
         let monitor = async {

@@ -23,6 +23,7 @@ use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use client::Client;
+use futures::future::BoxFuture;
 use parking_lot::RwLock;
 use runtime::CliError;
 use runtime::monitor::{PROBE_TIMEOUT, Probe};
@@ -186,6 +187,13 @@ impl Gateway {
         self.ledger_probe.is_up(check).await
     }
 
+    /// Asks the ledger now about the key for persons, and about its rules. A gateway that serves does so at intervals.
+    pub async fn refresh_checks(&self) {
+        if let Some(front) = self.front() {
+            front.refresh_checks().await;
+        }
+    }
+
     /// Follows the settings in the ledger that must fit a gateway in front of a platform.
     pub(crate) async fn watch_ledger(self: Arc<Self>) {
         if let Some(front) = self.front() {
@@ -195,7 +203,16 @@ impl Gateway {
 
     /// Answers one request. If the returned future is dropped, the outcome is unknown, and the hospital
     /// reverses the transaction.
-    pub async fn answer(&self, head: &Parts, body: Bytes) -> Response {
+    pub fn answer<'a>(&'a self, head: &'a Parts, body: Bytes) -> BoxFuture<'a, Response> {
+        Box::pin(self.monitor.incidents.clone().count_in(self.admit_and_answer(head, body)))
+    }
+
+    /// The number of incidents of each kind so far.
+    pub fn incidents(&self) -> Vec<(&'static str, u64)> {
+        self.monitor.incidents.counts()
+    }
+
+    async fn admit_and_answer(&self, head: &Parts, body: Bytes) -> Response {
         let received = clock::now();
         let started = Instant::now();
         let credentials = self.credentials();

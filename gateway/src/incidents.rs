@@ -5,6 +5,7 @@ use crate::message::{Request, mentions};
 use crate::{ids, trace};
 use client::Reason;
 use std::net::IpAddr;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// A kind of incident.
@@ -46,11 +47,34 @@ const NAMES: [&str; 10] = [
     "claim_waits",
 ];
 
-static COUNTS: [AtomicU64; NAMES.len()] = [const { AtomicU64::new(0) }; NAMES.len()];
+/// The incidents of one gateway, by kind.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Incidents(Arc<[AtomicU64; NAMES.len()]>);
+
+tokio::task_local! {
+    static INCIDENTS: Incidents;
+}
+
+impl Incidents {
+    /// Those of the gateway for which this task works.
+    pub fn current() -> Incidents {
+        INCIDENTS.try_with(Incidents::clone).unwrap_or_default()
+    }
+
+    /// Runs some work, and counts what it reports.
+    pub fn count_in<F: Future>(self, work: F) -> impl Future<Output = F::Output> {
+        INCIDENTS.scope(self, work)
+    }
+
+    /// The number of each kind, with its name.
+    pub fn counts(&self) -> Vec<(&'static str, u64)> {
+        NAMES.into_iter().zip(&*self.0).map(|(name, count)| (name, count.load(Ordering::Relaxed))).collect()
+    }
+}
 
 /// Logs and counts an incident. Of a `cause`, only its kind is logged, because a text may quote a field.
 pub(crate) fn report(kind: Incident, request: &Request, message: &'static str, cause: Option<&GatewayError>) {
-    COUNTS[kind as usize].fetch_add(1, Ordering::Relaxed);
+    Incidents::current().0[kind as usize].fetch_add(1, Ordering::Relaxed);
     trace::note(|trace| trace.has_failed = true);
     let cause = cause.and_then(|cause| match cause {
         GatewayError::Refused { reason: Reason::Unspecified, .. } => None,
@@ -91,11 +115,6 @@ pub(crate) fn report_unread_transaction(peer: Option<IpAddr>) {
 }
 
 fn report_by_peer(kind: Incident, peer: Option<IpAddr>, message: &'static str) {
-    COUNTS[kind as usize].fetch_add(1, Ordering::Relaxed);
+    Incidents::current().0[kind as usize].fetch_add(1, Ordering::Relaxed);
     tracing::warn!(incident = NAMES[kind as usize], peer = peer.map(tracing::field::display), "{message}");
-}
-
-/// The number of incidents of each kind since the process has started.
-pub fn counts() -> Vec<(&'static str, u64)> {
-    NAMES.into_iter().zip(&COUNTS).map(|(name, count)| (name, count.load(Ordering::Relaxed))).collect()
 }

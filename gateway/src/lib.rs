@@ -55,6 +55,5 @@ mod upstream;
 pub use handler::{Gateway, example};
 pub use identity::{DocumentFault, IdentityDocument, OddNumbers, PersonKey, half_width};
 pub use ids::{bill as bill_in_ledger, position as sandbox_position};
-pub use incidents::counts as incident_counts;
 pub use key_status::KeyStatus;
 pub use settings::Settings;

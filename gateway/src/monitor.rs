@@ -1,9 +1,10 @@
 //! The metrics, and the log lines about refused requests. They name no person, and show no money.
 
+use crate::ids;
+use crate::incidents::Incidents;
 use crate::message::{MoneyTransaction, REVERSAL, Request};
 use crate::refusal::Refusal;
 use crate::trace::Trace;
-use crate::{ids, incidents};
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use runtime::monitor::{Counters, GaugeReading, counters, encode, registry};
 use std::net::IpAddr;
@@ -20,6 +21,7 @@ pub struct Monitor {
     durations: Histogram,
     platform_errors: Counters,
     platform_durations: Histogram,
+    pub incidents: Incidents,
 }
 
 impl Monitor {
@@ -34,6 +36,7 @@ impl Monitor {
             durations: seconds(),
             platform_errors: counters("cause", ["not_sent", "no_answer", "status"].map(|cause| (cause, 0))),
             platform_durations: seconds(),
+            incidents: Incidents::default(),
         }
     }
 
@@ -128,7 +131,7 @@ impl Monitor {
             "Connections and requests that were turned away",
             self.refusals.clone(),
         );
-        let incidents = counters("incident", incidents::counts());
+        let incidents = counters("incident", self.incidents.counts());
         registry.register("incidents", "Messages that lost aid or need a look", incidents);
         registry.register("platform_errors", "Failed requests to the platform", self.platform_errors.clone());
         let help = "The time from a whole request to its answer";

@@ -12,6 +12,7 @@ use axum::extract::Request;
 use axum::http::{HeaderValue, Method, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use bytes::{Bytes, BytesMut};
+use futures::future::BoxFuture;
 use http_body_util::BodyExt;
 use hyper::body::{Body as _, Incoming};
 use hyper::service::service_fn;
@@ -62,28 +63,36 @@ struct Permits {
 
 impl Gateway {
     /// Serves hospitals until `stop` ends, and then until the last one has its answer.
-    pub async fn serve(self, listener: TcpListener, stop: impl Future<Output = ()>) {
-        Arc::new(self).serve_with(listener, None, stop).await;
+    pub async fn serve(self, listener: TcpListener, stop: impl Future<Output = ()> + Send) {
+        Arc::new(self).serve_with(listener, None, Box::pin(stop)).await;
     }
 
     /// Serves like [`Gateway::serve`]. With a port for monitoring, only that one shows the metrics.
-    pub async fn serve_with(
+    ///
+    /// The futures are boxed, because an `async fn` is compiled in the crate that awaits it.
+    pub fn serve_with(
         self: Arc<Self>,
         listener: TcpListener,
         monitoring: Option<TcpListener>,
-        stop: impl Future<Output = ()>,
+        stop: BoxFuture<'_, ()>,
+    ) -> BoxFuture<'_, ()> {
+        Box::pin(self.accept(listener, monitoring, stop))
+    }
+
+    async fn accept(
+        self: Arc<Self>,
+        listener: TcpListener,
+        monitoring: Option<TcpListener>,
+        mut stop: BoxFuture<'_, ()>,
     ) {
         // The first patient must not be taken for one without donors because of another key.
-        if let Some(front) = self.front() {
-            front.check_key().await;
-        }
+        self.refresh_checks().await;
         let watching = tokio::spawn(self.clone().watch_ledger());
         let server = Arc::new(Server::new(self, monitoring.is_some()));
         let monitoring = monitoring.map(|listener| tokio::spawn(server.clone().monitor(listener)));
         let shutdown = GracefulShutdown::new();
         let stopping = watch::Sender::new(());
 
-        let mut stop = pin!(stop);
         loop {
             let accepted = tokio::select! {
                 accepted = listener.accept() => accepted,

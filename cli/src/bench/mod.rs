@@ -7,14 +7,14 @@ mod run;
 mod schedule;
 
 use crate::cli_error::{CliError, Exit, from_testbed};
-use crate::remote::connect::{Nodes, connect, host_and_port, status_error};
-use crate::show::Output;
-use crate::temp_dir::TempDir;
 use anyhow::Result;
 use client::Client;
 use client::trust::Purpose;
 use client::v1::{self, cluster_client::ClusterClient};
 use i18n::is_chinese;
+use operator::connect::{Nodes, connect, host_and_port, status_error};
+use operator::show::Output;
+use operator::temp_dir::TempDir;
 use provinces::{PROVINCES, Province};
 use run::{Measurement, Mode, Workload};
 use std::path::{Path, PathBuf};

@@ -2,14 +2,14 @@
 
 use super::block_on;
 use crate::cli_error::{CliError, Exit, from_fault};
-use crate::remote::audit::{audit_running, render};
-use crate::remote::connect::Nodes;
-use crate::show::{self, Output};
 use anyhow::Result;
 use files::other_owner;
 use indicatif::ProgressBar;
 use node::host::fault::Fault;
 use node::offline::audit::{AuditError, AuditProgress};
+use operator::audit::{audit_running, render};
+use operator::connect::Nodes;
+use operator::show::{self, Output};
 use proto::v1;
 use std::path::{Path, PathBuf};
 use std::time::Duration;

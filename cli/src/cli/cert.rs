@@ -3,12 +3,12 @@
 mod batch;
 
 use crate::cli_error::{CliError, Exit, from_issue};
-use crate::remote::connect::unusable_certificates;
-use crate::show;
 use client::Keyring;
 use client::trust::{Job, Name, Office};
 use i18n::relayed::CONNECTION;
 use node::trust::issue::{self, Authority, DAY, from_now};
+use operator::connect::unusable_certificates;
+use operator::show;
 use runtime::require_owner;
 use rustix::fs::Mode;
 use rustix::process::umask;

@@ -4,11 +4,11 @@ mod autopilot;
 mod check;
 
 use crate::cli_error::{CliError, Exit};
-use crate::remote::connect::{Connection, Nodes, RESPONSE_TIMEOUT, connect};
 use crate::remote::status;
-use crate::show::{self, Output};
 use client::Client;
 use client::trust::Purpose;
+use operator::connect::{Connection, Nodes, RESPONSE_TIMEOUT, connect};
+use operator::show::{self, Output};
 use proto::v1::cluster_client::ClusterClient;
 use proto::v1::{self, Member, Reason};
 use provinces::{NODE_IDS_PER_PROVINCE, node_label, province};

@@ -3,11 +3,11 @@
 mod mask;
 
 use crate::cli_error::{CliError, Exit};
-use crate::remote::connect::{Connection, Nodes, connect, connect_to_node, host_and_port};
-use crate::{json, show};
 use client::trust::Purpose;
 use files::PartialFile;
 use mask::Mask;
+use operator::connect::{Connection, Nodes, connect, connect_to_node, host_and_port};
+use operator::{json, show};
 use proto::v1;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;

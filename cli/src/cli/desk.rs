@@ -3,11 +3,11 @@
 use super::service::{Ports, reload_at_signals, report_person_key};
 use crate::bench::unless_interrupted;
 use crate::cli_error::{CliError, Exit};
-use crate::remote::connect::{Nodes, connect};
 use crate::{log_filter, person_key};
 use anyhow::Result;
 use client::trust::Purpose;
 use desk::{Desk, Settings};
+use operator::connect::{Nodes, connect};
 use runtime::log;
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -79,7 +79,7 @@ pub async fn run(args: DeskArgs) -> Result<Exit> {
     ports.announce("desk", "")?;
 
     unless_interrupted(async {
-        desk.serve(ports.main, ports.monitoring, async { _ = terminate.recv().await }).await;
+        desk.serve(ports.main, ports.monitoring, Box::pin(async { _ = terminate.recv().await })).await;
         Ok(Exit::Done)
     })
     .await

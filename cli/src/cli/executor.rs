@@ -1,5 +1,6 @@
 //! The runtime of a command.
 
+use futures::future::LocalBoxFuture;
 use tokio::runtime::Builder;
 
 /// The fewest threads of a node's runtime. A disk that hangs blocks the threads that apply entries and write the log, and
@@ -26,12 +27,19 @@ fn with_threads<T, E>(min_threads: usize, command: impl Future<Output = Result<T
 where
     anyhow::Error: From<E>,
 {
+    let mut result = None;
+    run_to_end(min_threads, Box::pin(async { result = Some(command.await) }))?;
+    Ok(result.expect("the command has ended")?)
+}
+
+/// The future is boxed, so that the runtime is not compiled again for each command.
+fn run_to_end(min_threads: usize, command: LocalBoxFuture<'_, ()>) -> std::io::Result<()> {
     let threads = std::thread::available_parallelism().map_or(1, usize::from).max(min_threads);
     let runtime = Builder::new_multi_thread().worker_threads(threads).enable_all().build()?;
-    let result = runtime.block_on(command);
+    runtime.block_on(command);
     // Remaining tasks can be dropped, because everything acknowledged is on disk.
     runtime.shutdown_background();
-    Ok(result?)
+    Ok(())
 }
 
 /// Waits for Ctrl-C.

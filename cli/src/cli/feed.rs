@@ -2,18 +2,19 @@
 
 mod file;
 
-use super::export::line::{format_caller, format_stamp};
+use super::export::line::format_caller;
 use super::interrupted;
 use crate::cli_error::{CliError, Exit};
-use crate::json;
-use crate::remote::connect::{Connection, Nodes, RESPONSE_TIMEOUT, connect};
 use crate::remote::events::EventPages;
 use crate::remote::scope::current_index;
-use crate::show::RowFormat;
 use anyhow::Result;
 use client::trust::Purpose;
 use client::{Caller, v1};
 use file::{FeedFile, FeedSource};
+use operator::connect::{Connection, Nodes, RESPONSE_TIMEOUT, connect};
+use operator::json;
+use operator::show::RowFormat;
+use operator::show::format_stamp;
 use spreadsheet::sheet::PlainCsvWriter;
 use std::io::{self, Write};
 use std::path::PathBuf;

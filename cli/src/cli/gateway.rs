@@ -5,10 +5,10 @@ use crate::bench::unless_interrupted;
 use crate::cli_error::{CliError, Exit};
 use crate::log_filter;
 use crate::person_key::read_key;
-use crate::remote::connect::{Nodes, connect};
 use anyhow::Result;
 use client::trust::Purpose;
 use gateway::{Gateway, Settings};
+use operator::connect::{Nodes, connect};
 use runtime::log::{self, LogFormat};
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -110,7 +110,7 @@ pub async fn run(args: GatewayArgs) -> Result<Exit> {
 
     let stop = async move { _ = terminate.recv().await };
     unless_interrupted(async {
-        gateway.serve_with(ports.main, ports.monitoring, stop).await;
+        gateway.serve_with(ports.main, ports.monitoring, Box::pin(stop)).await;
         Ok(Exit::Done)
     })
     .await

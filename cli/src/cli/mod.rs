@@ -1,8 +1,8 @@
 //! The command line: one file for each command.
 //!
 //! [`run`] parses the arguments with clap and calls the function `run` of a command. The help texts are the
-//! doc comments of the arguments. [`crate::remote`] finds a node that answers, [`crate::show`] prints tables,
-//! and [`crate::json`] prints and reads JSON. Tables, statements and loading are the crates `spreadsheet`, `statement`
+//! doc comments of the arguments. [`crate::remote`] finds a node that answers, [`operator::show`] prints tables,
+//! and [`operator::json`] prints and reads JSON. Tables, statements and loading are the crates `spreadsheet`, `statement`
 //! and `load`. Every error is a [`crate::cli_error::CliError`] with an exit code.
 
 pub mod accounts;
@@ -42,11 +42,11 @@ pub mod upgrade;
 pub(crate) use executor::{block_on, interrupted};
 
 use crate::cli_error::Exit;
-use crate::remote::connect::Nodes;
 use crate::{bench, demo, scheme};
 use clap::{CommandFactory, Parser, Subcommand};
 use clap_complete::Shell;
 use i18n::{self, Language};
+use operator::connect::Nodes;
 use std::path::PathBuf;
 
 /// Gongji (共济): a replicated ledger of mutual aid between personal medical-insurance accounts,

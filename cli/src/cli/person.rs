@@ -2,12 +2,12 @@
 
 use crate::cli_error::{CliError, Exit};
 use crate::person_key::{self, OddNumberArgs, read_key, read_new_key};
-use crate::remote::connect::{Nodes, connect};
-use crate::show;
 use anyhow::Result;
 use client::trust::Purpose;
 use gateway::{OddNumbers, PersonKey};
 use load::list::{DocumentList, ListEntry, ListRow};
+use operator::connect::{Nodes, connect};
+use operator::show;
 use serde_json::json;
 use spreadsheet::sheet::PlainCsvWriter;
 use std::fs::File;

@@ -1,14 +1,14 @@
 //! `gongji receipt`, `head`, `verify` and `witnesses`: proofs that need no trust in a node.
 
-use super::export::line::format_stamp;
 use crate::cli_error::{CliError, Exit};
-use crate::json;
-use crate::remote::connect::Nodes;
 use crate::remote::witnesses::policy;
-use crate::show;
 use client::proof::{Continuation, Proof, ProofRefused, Proved, Quorum, TreeHead, WitnessPolicy};
 use files::write;
 use ledger::Stamp;
+use operator::connect::Nodes;
+use operator::json;
+use operator::show;
+use operator::show::format_stamp;
 use provinces::province;
 use std::fs::File;
 use std::path::{Path, PathBuf};

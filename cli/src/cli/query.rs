@@ -6,13 +6,13 @@ mod person;
 mod records;
 
 use crate::cli_error::{CliError, Exit};
-use crate::remote::connect::{Connection, Nodes, connect, status_error};
 use crate::remote::scope;
-use crate::show::{self, Output};
 use anyhow::Result;
 use clearing::month;
 use client::trust::Purpose;
 use node::wire::json::JsonCodec;
+use operator::connect::{Connection, Nodes, connect, status_error};
+use operator::show::{self, Output};
 use prost::{Message, Name};
 use proto::v1;
 use proto::v1::ledger_client::LedgerClient;

@@ -2,11 +2,9 @@
 
 mod checks;
 
-use super::{backup, family_aid};
+use super::family_aid;
 use crate::cli_error::{CliError, Exit};
 use crate::person_key::read_key;
-use crate::remote::connect::{Nodes, connect};
-use crate::show::{self, Output};
 use checks::{
     FirstFile, check_age, check_flags, check_kept_bills, check_key, check_whole, never_restored,
     reported_too_early,
@@ -16,6 +14,8 @@ use client::{Caller, Client, NotDone, Reason, Yuan};
 use gateway::reentry::{Difference, Doubt, Hold, Interruption, Report, TillRow, last_restore, reenter};
 use gateway::{IdentityDocument, KeyStatus, OddNumbers, PersonKey, check, ids};
 use ledger::Stamp;
+use operator::connect::{Nodes, connect};
+use operator::show::{self, Output};
 use serde_json::json;
 use spreadsheet::text::{self, BEIJING, parse_day};
 use spreadsheet::{TableInput, TableReader, read_file, yuan};

@@ -1,14 +1,14 @@
 //! `gongji restore` and `gongji recover`: create a new cluster, from a backup or from the data of
 //! surviving nodes.
 
-use super::backup::{Choice, archived_indexes};
 use super::cluster::member;
-use super::export::line::format_stamp;
 use crate::cli_error::{CliError, Exit, from_fault};
-use crate::show;
+use backup::{Choice, archived_indexes};
 use node::host::clock;
 use node::offline::backup::{Founder, NewCluster, RecoveryReport, restore};
 use node::raft::Member;
+use operator::show;
+use operator::show::format_stamp;
 use proto::v1;
 use provinces::NODE_IDS_PER_PROVINCE;
 use runtime::require_owner;

@@ -4,13 +4,13 @@
 mod submit;
 
 use crate::cli_error::{CliError, Exit};
-use crate::remote::connect::Nodes;
 use crate::remote::scope::ScopeArgs;
 use crate::remote::statement::{OpenMonth, build};
-use crate::show::{self, Output};
 use comfy_table::Cell;
 use i18n::half;
 use ledger::Month;
+use operator::connect::Nodes;
+use operator::show::{self, Output};
 use serde_json::{Value, json};
 use spreadsheet::yuan;
 use statement::data::{CrossBorder, LocalTime, Owner, Span, StatementData};

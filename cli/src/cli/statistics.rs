@@ -2,15 +2,15 @@
 
 use super::statement::month;
 use crate::cli_error::{CliError, Exit};
-use crate::json;
-use crate::remote::connect::{Nodes, connect};
-use crate::show::{self, Output};
 use client::trust::Purpose;
 use comfy_table::Cell;
 use i18n::is_chinese;
 use ledger::query::statistics::{Figure, Report, ReportLine};
 use ledger::{Month, Province};
 use node::wire;
+use operator::connect::{Nodes, connect};
+use operator::json;
+use operator::show::{self, Output};
 use proto::v1;
 use proto::v1::query_client::QueryClient;
 use serde_json::json;

@@ -1,9 +1,9 @@
 //! `gongji trail`: prints and checks the administration log of a node.
 
 use crate::cli_error::{CliError, Exit, from_fault};
-use crate::show;
 use client::proof::WitnessKey;
 use node::health::admin_log::{self, SignedEnd};
+use operator::show;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 

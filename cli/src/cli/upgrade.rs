@@ -2,13 +2,13 @@
 
 use crate::cli_error::{CliError, Exit};
 use crate::person_key::read_key;
-use crate::remote::connect::{Nodes, connect};
 use crate::scheme::key::{self, demand_done};
 use crate::scheme::start::has_money;
-use crate::show;
 use client::trust::Purpose;
 use client::{Caller, Client, Prepared};
 use ledger::level;
+use operator::connect::{Nodes, connect};
+use operator::show;
 use proto::v1::{self, Role};
 use provinces::node_label;
 use std::collections::BTreeMap;

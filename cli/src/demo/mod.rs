@@ -31,10 +31,10 @@ mod sums;
 
 use crate::bench::{self, mix};
 use crate::cli_error::{CliError, Exit, from_testbed};
-use crate::temp_dir::TempDir;
 use anyhow::Result;
 use month::LastMonth;
 use narrator::Narrator;
+use operator::temp_dir::TempDir;
 use page::StoryPage;
 use parties::Parties;
 use provinces::{PROVINCES, Province};

@@ -107,7 +107,7 @@ impl Office {
         let settings = Settings::read(&local::write(&folder, "desk.toml", &settings)?)?;
         let desk =
             Desk::open(staff.desk.client(cluster)?, &settings, Some(PersonKey::new(PERSON_KEY)), None)?;
-        tokio::spawn(Arc::new(desk).serve(listener, None, std::future::pending()));
+        tokio::spawn(Arc::new(desk).serve(listener, None, Box::pin(std::future::pending())));
         Ok(Office { maker, approver })
     }
 

@@ -1,9 +1,7 @@
 //! Calls to running nodes, and the rendering of their responses, for the commands, the demo and the benchmark.
 //!
-//! [`connect`] finds a node that answers. Each of the other files has one kind of response.
+//! [`operator::connect`] finds a node that answers. Each file here has one kind of response.
 
-pub mod audit;
-pub mod connect;
 pub mod effective;
 pub mod events;
 pub mod scope;

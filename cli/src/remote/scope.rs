@@ -1,10 +1,10 @@
 //! The arguments for the province, the area or the caller for which a command works, and the current index of the ledger.
 
-use super::connect::Nodes;
 use crate::cli_error::CliError;
 use client::Client;
 use client::trust::{Name, Office};
 use load::Scope;
+use operator::connect::Nodes;
 use proto::v1;
 use provinces::{PROVINCES, Province};
 use std::collections::BTreeSet;

@@ -2,11 +2,11 @@
 
 pub use statement::read::OpenMonth;
 
-use super::connect::{Connection, Nodes, connect};
 use crate::cli_error::{CliError, Exit};
 use client::trust::Purpose;
 use ledger::Month;
 use node::wire;
+use operator::connect::{Connection, Nodes, connect};
 use proto::status;
 use statement::Report;
 use statement::data::{Owner, StatementData};

@@ -1,10 +1,10 @@
 //! Renders the status of a cluster, and finds the exit code for it.
 
 use crate::cli_error::Exit;
-use crate::show;
 use comfy_table::Cell;
 use i18n::relayed::{NOTE, TIME};
 use node::raft::clocks;
+use operator::show;
 use proto::v1;
 use provinces::{node_label, province};
 use std::cmp::Reverse;

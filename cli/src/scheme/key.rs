@@ -2,10 +2,10 @@
 
 use crate::cli_error::{CliError, Exit};
 use crate::person_key::{read_key, read_new_key};
-use crate::remote::connect::Nodes;
-use crate::show;
 use client::{Caller, Client, Outcome};
 use gateway::PersonKey;
+use operator::connect::Nodes;
+use operator::show;
 use std::path::PathBuf;
 
 #[derive(Debug, clap::Args)]

@@ -9,11 +9,11 @@ pub mod start;
 mod terms;
 
 use crate::cli_error::{CliError, Exit};
-use crate::json;
 use anyhow::Result;
 use clap::ValueEnum;
 use ledger::{Policy, Stamp};
 use node::host::clock;
+use operator::json;
 use provinces::{PROVINCES, areas};
 use serde_json::{Value, json};
 use spreadsheet::read_file;

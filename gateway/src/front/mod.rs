@@ -31,7 +31,7 @@ use crate::budget::MemoryBudget;
 use crate::content::Content;
 use crate::error::GatewayError;
 use crate::fields::Fields;
-use crate::incidents::{Incident, report};
+use crate::incidents::{Incident, Incidents, report};
 use crate::key_status::KeyStatus;
 use crate::ledger::LedgerClient;
 use crate::message::{Charset, MoneyTransaction, Quirks, REVERSAL, Request};
@@ -188,7 +188,7 @@ impl Front {
     }
 
     /// Asks the ledger about that key, and about its rules.
-    pub async fn check_key(&self) {
+    pub async fn refresh_checks(&self) {
         let client = self.client.within(KEY_CHECK_TIMEOUT);
         tokio::join!(self.key_check.refresh(&client, &self.persons.key), self.rule_check.refresh(&client));
     }
@@ -205,7 +205,7 @@ impl Front {
         let watch_key = async {
             loop {
                 tokio::time::sleep(self.key_check.interval()).await;
-                self.check_key().await;
+                self.refresh_checks().await;
             }
         };
         tokio::select! {
@@ -407,7 +407,7 @@ fn refuse_if_not_sent(error: GatewayError) -> GatewayError {
 
 /// Retries some work in the background until it returns true.
 fn retry_in_background<F: Future<Output = bool> + Send>(work: impl Fn() -> F + Send + 'static) {
-    tokio::spawn(async move {
+    tokio::spawn(Incidents::current().count_in(async move {
         loop {
             let attempt = work();
             if attempt.await {
@@ -415,5 +415,5 @@ fn retry_in_background<F: Future<Output = bool> + Send>(work: impl Fn() -> F + S
             }
             tokio::time::sleep(RETRY_INTERVAL).await;
         }
-    });
+    }));
 }

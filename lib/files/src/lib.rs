@@ -16,6 +16,10 @@
 //! # }
 //! ```
 
+mod target;
+
+pub use target::Target;
+
 use i18n::tr;
 use ring::digest::{Context, SHA256};
 use runtime::{CliError, Exit};

@@ -156,7 +156,9 @@ impl SimClients {
         let Some((node, machine)) = self.nodes.node(id) else { return };
         let now = self.now();
         let transaction = to_ledger_transaction(transaction);
-        machine.run(async move { node.state().forecast(now, &transaction).is_ok() }).await;
+        let forecast =
+            move |attempt| std::future::ready(node.state().forecast(attempt, now, &transaction).is_ok());
+        machine.run(node::state::miss::retry(forecast)).await;
     }
 
     /// Records a transaction before it is first sent.

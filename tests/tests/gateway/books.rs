@@ -254,7 +254,7 @@ fn payments_of_the_older_rules_stay_in_the_books() {
         cluster.converged().await;
         let client = cluster.client(0);
         let hospital = Hospital::at(seed, cluster, client).await;
-        hospital.gateway.check_key().await;
+        hospital.gateway.refresh_checks().await;
         let mut rows = Vec::new();
         for patient in ["TEST-ID-1", "TEST-ID-2"] {
             let answer = hospital.send("2207", &json!({"psn_no": format!("PSN{patient}"), "medfee_sumamt": 20, "insutype": "390", "med_type": "11"})).await;
@@ -297,7 +297,7 @@ fn payments_of_the_older_rules_stay_in_the_books() {
 
         let finalized = hospital.client.acting_as(Caller::National).activate_rules(6).send().await;
         finalized.expect("an answer").done().expect("the only node knows the level");
-        hospital.gateway.check_key().await;
+        hospital.gateway.refresh_checks().await;
         rows.push(hospital.cancel(&rows[0]).await);
         assert_eq!(rows.iter().map(Row::aid).collect::<Vec<_>>(), [900, 900, -900, -900]);
         assert_eq!(hospital.differing_rows(&rows, rows[0].day()).await, "");

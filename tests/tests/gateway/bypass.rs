@@ -102,9 +102,9 @@ fn a_form_that_only_the_others_read_is_withheld_or_reported() {
 
         let fee = json!({"psn_no": "PSNTEST-ID-1", "medfee_sumamt": 20});
         for sent in [message("2207", &hospital.msgid(), &fee), hex::encode(cancellation().await)] {
-            let before = incidents("unexamined");
+            let before = incidents(&gateway, "unexamined");
             assert_eq!(post_to(&gateway, "/", &sent).await.status(), StatusCode::OK);
-            assert!(incidents("unexamined") > before, "{sent}");
+            assert_eq!(incidents(&gateway, "unexamined"), before + 1, "{sent}");
         }
     });
 }
@@ -123,10 +123,9 @@ fn a_cancellation_at_the_platform_itself_is_reported_until_its_aid_is_back() {
             serde_json::from_str(&answer).expect("JSON")
         };
 
-        let before = incidents("aid_astray");
         let answer = query().await;
         assert!(warning(&answer).contains("尚未退回") && Row::of(&answer).aid() == 900, "{answer}");
-        assert!(incidents("aid_astray") > before);
+        assert_eq!(incidents(&gateway, "aid_astray"), 1);
 
         // The remedy of the manual.
         let payment = hospital

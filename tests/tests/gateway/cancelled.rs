@@ -166,9 +166,11 @@ fn a_cancellation_without_an_answer_or_a_reversal_is_reported() {
         let deployment = Deployment::start().await;
         let [paid, cancel, reversal] = [1, 2, 3].map(msgid);
         lose_cancellation(&deployment, &paid, &cancel).await;
-        let before = incidents("aid_astray");
-        let refused = deployment.send("2601", &reversal, json!({"omsgid": cancel, "oinfno": "2208"})).await;
-        assert!(refused.contains(r#""infcode":-1"#) && incidents("aid_astray") > before, "{refused}");
+        let gateway = gateway_for(&deployment.client, &deployment.upstream);
+        let refused =
+            send(&gateway, &message("2601", &reversal, &json!({"omsgid": cancel, "oinfno": "2208"}))).await;
+        assert!(refused.contains(r#""infcode":-1"#), "{refused}");
+        assert_eq!(incidents(&gateway, "aid_astray"), 1);
         assert_eq!(
             (outstanding_aid(&deployment.client, &paid).await, deployment.platform.stands(&paid)),
             (2_000, true)

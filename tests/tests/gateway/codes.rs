@@ -132,14 +132,13 @@ fn aid_under_a_code_that_was_not_succeeded_is_not_shown_as_cash() {
         assert_eq!(hospital.aid_under(SECOND, &cancelled).await, 900);
         hospital.name_successor(HOSPITAL, HOSPITAL).await;
         assert_eq!(hospital.aid_under(SECOND, &cancelled).await, 0);
-        let before = incidents("aid_astray");
         let refund = hospital.cancel_under(SECOND, &cancelled).await;
         let reversal = hospital.done_under(SECOND, "2601", reversed.reversal("2207")).await;
         assert_eq!(refund.row().0["psn_cash_pay"], 0.0);
         for Done { answer, .. } in [refund, reversal] {
             assert!(answer["warn_msg"].as_str().is_some_and(|text| text.contains(HOSPITAL)), "{answer}");
         }
-        assert!(incidents("aid_astray") >= before + 2);
+        assert_eq!(incidents(&hospital.gateway, "aid_astray"), 2);
         for paid in [&cancelled, &reversed] {
             assert_eq!(
                 hospital.aid_under(HOSPITAL, paid).await,

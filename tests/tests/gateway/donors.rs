@@ -83,11 +83,10 @@ fn the_answer_of_a_node_that_is_cut_off_counts_only_without_a_current_one() {
         assert_eq!(hospital.settle(PATIENT, "390", "11").await.aid(), 900);
 
         hospital.cluster.kill(0);
-        let before = incidents("stale_donor_check");
         let answer =
             hospital.send("2207", &json!({"psn_no": format!("PSN{PATIENT}"), "medfee_sumamt": 20})).await;
         assert_eq!((Row::of(&answer).aid(), warning(&answer)), (0, ""));
-        assert!(incidents("stale_donor_check") > before);
+        assert_eq!(incidents(&hospital.gateway, "stale_donor_check"), 1);
         let metrics =
             String::from_utf8(super::metrics(&hospital.cluster.nodes[1].console).await).expect("a text");
         let count = metrics.lines().find_map(|line| line.strip_prefix("gongji_stale_donor_checks_total "));

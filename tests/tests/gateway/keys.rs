@@ -21,7 +21,7 @@ fn with_another_key_bills_pass_in_cash_until_the_ledger_has_the_key() {
         let gateway = Arc::new(gateway_for(&hospital.client, &hospital.platform.serve().await));
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let address = listener.local_addr().expect("an address").to_string();
-        tokio::spawn(gateway.clone().serve_with(listener, None, std::future::pending()));
+        tokio::spawn(gateway.clone().serve_with(listener, None, Box::pin(std::future::pending())));
         let ask = async |infno: &str, data: &Value| -> Value {
             serde_json::from_str(&send(&gateway, &message(infno, &hospital.msgid(), data)).await)
                 .expect("JSON")

@@ -9,12 +9,13 @@ use super::send;
 use axum::Router;
 use axum::body::{Bytes, to_bytes};
 use axum::http::{Method, Request};
+use gateway::Gateway;
 use serde_json::{Value, json};
 use tests::harness::run;
 
-/// The number of incidents of a kind. Other tests of the process may raise it, too.
-pub fn incidents(kind: &str) -> u64 {
-    let (_, count) = gateway::incident_counts().into_iter().find(|(name, _)| *name == kind).expect("a kind");
+/// The number of a gateway's incidents of a kind.
+pub fn incidents(gateway: &Gateway, kind: &str) -> u64 {
+    let (_, count) = gateway.incidents().into_iter().find(|(name, _)| *name == kind).expect("a kind");
     count
 }
 
@@ -26,7 +27,6 @@ pub fn warning(answer: &Value) -> &str {
 fn odd_and_old_messages_reach_the_platform() {
     run(async |seed| {
         let hospital = Hospital::open(seed).await;
-        let before = incidents("unexamined");
         let old =
             json!({"psn_no": "PSN1", "omsgid": format!("{HOSPITAL}202001011015300001"), "oinfno": "2208"});
         let inputs = [
@@ -43,7 +43,8 @@ fn odd_and_old_messages_reach_the_platform() {
             assert_eq!(hospital.platform.books.lock().arrived, number + 1, "{message} {answer}");
         }
         let answer = send(&hospital.gateway, r#"{"infno":"9001","msgid":"1"}"#).await;
-        assert!(answer.contains("sign_no") && incidents("unexamined") >= before + 5, "{answer}");
+        assert!(answer.contains("sign_no"), "{answer}");
+        assert_eq!(incidents(&hospital.gateway, "unexamined"), 5);
     });
 }
 
@@ -65,9 +66,8 @@ fn without_the_ledger_settlements_without_aid_are_undone() {
             hospital.send("2601", &json!({"psn_no": "PSN3", "omsgid": lost, "oinfno": "2207"})).await;
         assert_eq!(reversed["infcode"], 0, "{reversed}");
         // The till would pay out the aid in cash.
-        let before = incidents("cancellation_waits");
         let waits = hospital.send("2208", &aided.cancellation_data()).await;
-        assert!(incidents("cancellation_waits") > before);
+        assert_eq!(incidents(&hospital.gateway, "cancellation_waits"), 1);
         assert!(waits["err_msg"].as_str().is_some_and(|text| text.contains("本次未办理")), "{waits}");
         let stand: Vec<bool> =
             hospital.platform.books.lock().settlements.iter().map(|settlement| settlement.stands()).collect();
@@ -95,7 +95,6 @@ fn aid_needs_no_right_clock() {
 fn an_amount_is_read_or_reported() {
     run(async |seed| {
         let hospital = Hospital::open(seed).await;
-        let before = incidents("amount_unreadable");
         let fee = json!({"psn_no": "PSNTEST-ID-1", "medfee_sumamt": 10});
         hospital.platform.books.lock().spelling = Some([r#""acct_pay":0.50"#, r#""acct_pay":".50""#]);
         let paid = Row::of(&hospital.send("2207", &fee).await);
@@ -113,7 +112,7 @@ fn an_amount_is_read_or_reported() {
         let answer = hospital.send("2208", &paid.cancellation_data()).await;
         assert!(warning(&answer).contains("4.50 元是共济支付"), "{answer}");
         assert_eq!(fen(&Row::of(&answer).0["acct_pay"]), -50, "the aid is not returned twice");
-        assert!(incidents("amount_unreadable") >= before + 2);
+        assert_eq!(incidents(&hospital.gateway, "amount_unreadable"), 2);
     });
 }
 
@@ -137,7 +136,6 @@ fn other_requests_pass_unchanged_for_those_who_may_pass() {
         let upstream = echo().await;
         let closed = started(&client, &settings(&upstream, &section));
         let open = started(&client, &settings(&upstream, &format!("pass_unlisted = true\n{section}")));
-        let before = incidents("books_uncertain");
         let requests: [(&str, &[u8]); 4] = [
             ("GET", b""),
             ("PUT", b"grant_type=password"),
@@ -154,7 +152,7 @@ fn other_requests_pass_unchanged_for_those_who_may_pass() {
                 to_bytes(open.answer(&head, body.into()).await.into_body(), 1 << 20).await.expect("a body");
             assert_eq!(answer, [method.as_bytes(), body].concat());
         }
-        assert!(incidents("books_uncertain") > before);
+        assert_eq!([&closed, &open].map(|gateway| incidents(gateway, "books_uncertain")), [0, 1]);
         assert!(
             send(&open, "{'infno':'2208'}").await.contains("报文不正确"),
             "a lenient platform would cancel"

@@ -49,7 +49,7 @@ fn code(line: &str) -> &str {
 
 /// Source files of the node and of its program whose code contains a word.
 fn sources_naming(word: &str) -> Vec<String> {
-    let crates = "cli lib/files lib/load lib/provinces lib/spreadsheet lib/statement node node/host node/state node/wire";
+    let crates = "backup cli lib/files lib/load lib/operator lib/provinces lib/spreadsheet lib/statement node node/host node/state node/wire";
     crates.split(' ').flat_map(|folder| naming(&format!("{folder}/src"), word)).collect()
 }
 
@@ -105,7 +105,7 @@ fn the_contract_depends_on_data_crates_only() {
 fn each_external_crate_is_used_in_one_place() {
     assert_eq!(sources_naming("sled::"), ["node/state/src/store.rs"]);
     assert_eq!(
-        ["cli", "lib", "node"].map(|folder| naming(folder, "bincode::")).concat(),
+        ["backup", "cli", "lib", "node"].map(|folder| naming(folder, "bincode::")).concat(),
         ["node/tables/src/codec.rs"]
     );
     // The tests of the second file sign lists as other programs do.

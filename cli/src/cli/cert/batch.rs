@@ -5,11 +5,11 @@
 
 use super::{open_authority, rights_of};
 use crate::cli_error::{CliError, Exit, from_issue};
-use crate::show;
 use client::proof::tree::sha256;
 use client::trust::Name;
 use files::io_error;
 use node::trust::issue::{self, DAY, from_now};
+use operator::show;
 use std::path::{Path, PathBuf};
 
 pub(super) fn sign(folder: &Path, ca: &Path, days: u32) -> Result<(), CliError> {

@@ -2,10 +2,10 @@
 
 use super::member;
 use crate::cli_error::{CliError, Exit};
-use crate::remote::connect::{Connection, Nodes, connect, connect_to_node};
-use crate::show;
 use client::trust::Purpose;
 use futures::future::join_all;
+use operator::connect::{Connection, Nodes, connect, connect_to_node};
+use operator::show;
 use proto::v1::{Member, NodeStatus, Role, ServerInfoResponse, StatusResponse};
 use provinces::NODE_IDS_PER_PROVINCE;
 

@@ -2,52 +2,17 @@
 
 use super::line::{CheckLine, Selection};
 use crate::cli_error::CliError;
-use files::{PartialFile, already_exists, folder_of, with_suffix, write_error};
+use files::{PartialFile, Target, already_exists, with_suffix, write_error};
 use ring::digest::{Context, SHA256};
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
-/// The target of an export.
-#[derive(Debug)]
-pub enum Target {
-    /// To this file.
-    File(PathBuf),
-    /// A folder. The file is named by its range of log indexes.
-    Folder(PathBuf),
-}
-
-impl Target {
-    /// Reads the target from a path. A path is a folder if the folder exists, or if the path ends
-    /// with a slash.
-    pub fn new(out: &Path) -> Result<Target, CliError> {
-        if out.is_dir() || out.as_os_str().as_encoded_bytes().ends_with(b"/") || out.file_name().is_none() {
-            return Ok(Target::Folder(out.to_path_buf()));
-        }
-        let place = out.display();
-        let folder = folder_of(out);
-        if !folder.is_dir() {
-            let folder = folder.display();
-            return Err(CliError::usage(tr!("there is no folder {folder} for {place}", folder, place))
-                .next(format!("mkdir -p {folder}")));
-        }
-        Ok(Target::File(out.to_path_buf()))
-    }
-
-    /// The target for the next export: the same folder, or another file.
-    pub fn next_out(&self) -> String {
-        match self {
-            Target::File(_) => "…".into(),
-            Target::Folder(folder) => folder.display().to_string(),
-        }
-    }
-
-    /// The path for an export of a range. File names sort by log index.
-    fn path(&self, by: Selection, from: u64, until: u64) -> PathBuf {
-        let name = if by == Selection::Party { "party" } else { "journal" };
-        match self {
-            Target::File(path) => path.clone(),
-            Target::Folder(folder) => folder.join(format!("{name}-{from:012}-{until:012}.jsonl")),
-        }
+/// The path for an export of a range. File names sort by log index.
+fn path_in(target: &Target, by: Selection, from: u64, until: u64) -> PathBuf {
+    let name = if by == Selection::Party { "party" } else { "journal" };
+    match target {
+        Target::File(path) => path.clone(),
+        Target::Folder(folder) => folder.join(format!("{name}-{from:012}-{until:012}.jsonl")),
     }
 }
 
@@ -75,7 +40,7 @@ impl<'a> ExportWriter<'a> {
         if let Target::Folder(folder) = target {
             fs::create_dir_all(folder).map_err(|error| write_error(folder, &error))?;
         }
-        let path = target.path(by, from, until);
+        let path = path_in(target, by, from, until);
         if fs::symlink_metadata(&path).is_ok() {
             return Err(already_exists(&path));
         }
@@ -110,7 +75,7 @@ impl<'a> ExportWriter<'a> {
         self.part.sync()?;
         let path = match (self.target, only_until) {
             (Target::File(_), Some(_)) => return Ok(self.part.keep()),
-            (Target::Folder(_), Some(until)) => self.target.path(check.by, self.from, until),
+            (Target::Folder(_), Some(until)) => path_in(self.target, check.by, self.from, until),
             (_, None) => self.path,
         };
         self.part.rename(&path)?;
@@ -123,6 +88,7 @@ mod tests {
     use super::*;
     use files::sync_folder;
     use std::os::unix::fs::PermissionsExt;
+    use std::path::Path;
 
     fn check(until: u64) -> CheckLine {
         let cluster = "c".into();

@@ -1,15 +1,15 @@
 //! Writes and reads the lines of an export: one for each decided transaction, and the check line at the end.
 
 use crate::cli_error::{CliError, Exit};
-use crate::json;
 use client::{Caller, Decision, Entry, Outcome, Refused, v1};
 use i18n::relayed::FIELD;
 use ledger::Stamp;
 use node::wire::json::Malformed;
+use operator::json;
+use operator::show::format_stamp;
 use ring::digest::{Context, SHA256};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use statement::data::LocalTime;
 use std::fmt;
 use std::fs::File;
 use std::io::{BufRead, BufReader};
@@ -151,12 +151,6 @@ pub fn format_caller(caller: &Caller) -> String {
         Caller::Auditor => "auditor".into(),
         Caller::Node => "node".into(),
     }
-}
-
-/// Formats a ledger time in the scheme's time zone: "2026-10-03T08:00:00.123+08:00".
-pub fn format_stamp(stamp: Stamp) -> String {
-    let LocalTime { day, time } = LocalTime::of(stamp);
-    format!("{day}T{time}.{:03}+08:00", stamp.0 % 1_000)
 }
 
 /// The reason why a line cannot be processed.

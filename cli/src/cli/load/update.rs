@@ -3,10 +3,10 @@
 use super::{LoadArgs, Terminal, connect_agency, print_rejects, show_report};
 use crate::cli::interrupted;
 use crate::cli_error::{CliError, Exit};
-use crate::show::{self, Output};
 use comfy_table::Cell;
 use load::update::{Change, ChangedPerson, ExportRow, UnknownPersons, Update, UpdateReport, UpdateTally};
 use load::{CheckedFile, ReadRow, Silent};
+use operator::show::{self, Output};
 use serde_json::{Map, Value, json};
 use std::path::Path;
 

@@ -1,12 +1,12 @@
 //! The reasons for which nothing of a file is entered.
 
-use crate::cli::export::line::format_stamp;
 use crate::cli_error::{CliError, Exit};
 use client::Client;
 use client::v1::Restore;
 use gateway::reentry::{Doubt, Report, TillRow, omitted_bill};
 use gateway::{KeyStatus, PersonKey, check};
 use ledger::Stamp;
+use operator::show::format_stamp;
 use std::collections::{BTreeMap, HashMap};
 use std::time::{Duration, UNIX_EPOCH};
 

@@ -1,11 +1,11 @@
 //! The outcome of a transaction in words for people.
 
 use crate::cli_error::{CliError, Exit};
-use crate::{json, show};
 use client::v1::event::Kind;
 use client::v1::{Event, LegPaid, Reason, Skipped};
 use client::{Outcome, Receipt, Refused};
 use comfy_table::Cell;
+use operator::{json, show};
 
 /// The events of a transaction that was done, and its place in the ledger.
 pub fn done(receipt: &Receipt, caller: &str, is_forecast: bool) -> String {

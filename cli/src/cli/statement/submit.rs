@@ -5,8 +5,6 @@ mod totals;
 
 use super::super::submit;
 use crate::cli_error::{CliError, Exit, describe_client_error, exit_of};
-use crate::remote::connect::Nodes;
-use crate::show::{self, Output};
 use client::v1::cluster_client::ClusterClient;
 use client::v1::transaction::Call;
 use client::v1::{self, Transaction};
@@ -15,6 +13,8 @@ use comfy_table::Cell;
 use futures::{StreamExt, TryStreamExt, stream};
 use i18n::relayed::FIELD;
 use node::host::clock::time_of_day;
+use operator::connect::Nodes;
+use operator::show::{self, Output};
 use serde_json::{Value, json};
 use spreadsheet::yuan;
 use statement::data::{ClearingLine, Parties};

@@ -26,8 +26,9 @@ const fn table(number: u8, since: u16, field: &'static dyn AnyField) -> TableSpe
     TableSpec { number, since, field }
 }
 
-/// All tables, each with its number and the rule level that brings it.
-pub(super) const TABLE_SPECS: &[TableSpec] = &[
+/// All tables, each with its number and the rule level that brings it. As a constant, it would be compiled again, with the
+/// code of every table, in each crate that makes a dry run.
+pub(super) static TABLE_SPECS: &[TableSpec] = &[
     table(3, BEFORE_GENESIS, &Field(|s| &s.provinces, |s| &mut s.provinces)),
     table(4, BEFORE_GENESIS, &Field(|s| &s.areas, |s| &mut s.areas)),
     table(5, BEFORE_GENESIS, &Field(|s| &s.institutions, |s| &mut s.institutions)),
@@ -110,7 +111,7 @@ pub(super) struct IndexSpec {
 }
 
 /// All indexes.
-pub(super) const INDEX_SPECS: &[IndexSpec] = &[
+pub(super) static INDEX_SPECS: &[IndexSpec] = &[
     IndexSpec {
         number: OBLIGATIONS_BY_PAIR,
         name: "obligations_by_pair",
@@ -233,7 +234,7 @@ struct Field<T>(fn(&State) -> &T, fn(&mut State) -> &mut T);
 
 /// A [`Field`] whose table type is erased. It also forwards those functions of [`Persistent`] that a trait
 /// object cannot have.
-pub(super) trait AnyField {
+pub(super) trait AnyField: Sync {
     fn get<'a>(&self, state: &'a State) -> &'a dyn Persistent;
     fn get_mut<'a>(&self, state: &'a mut State) -> &'a mut dyn Persistent;
     fn loads_lazily(&self) -> bool;

@@ -6,7 +6,7 @@
 use super::{Comparison, LEDGER_LINE, later};
 use crate::cli::accounts::{fen, not_understood};
 use crate::cli_error::CliError;
-use crate::show::{self, Output, RowProgress};
+use crate::progress::RowProgress;
 use client::v1::event::Kind;
 use client::{Client, PostingKind, v1};
 use load::PassProgress;
@@ -14,6 +14,7 @@ use load::Scope;
 use load::book::cells::PERSON;
 use load::book::{Book, BookRows};
 use load::sorter::{ExternalSorter, SortRow};
+use operator::show::{self, Output};
 use serde_json::json;
 use spreadsheet::yuan;
 use std::collections::HashMap;

@@ -1,13 +1,13 @@
 //! Chooses the files that a restore reads. It never stops short of what the folder once had, unless it is told to.
 
-use super::describe;
-use super::integrity::{check_readable, known_files};
-use crate::cli::export::line::format_stamp;
-use crate::cli_error::{CliError, Exit, from_fault};
-use crate::show;
+use crate::inspect::describe;
+use crate::integrity::{check_readable, known_files};
 use ledger::Stamp;
 use node::offline::backup::{BackupFolder, RestorePlan, TimeInLog};
 use node::state::backup::{self, BackupHead};
+use operator::fault::from_fault;
+use operator::show::{self, format_stamp};
+use runtime::{CliError, Exit};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
@@ -16,21 +16,21 @@ use std::path::{Path, PathBuf};
 pub struct Choice {
     /// A backup, or a folder whose newest backup is used. The log archives in the same folder continue it
     #[arg(long, value_name = "FILE|DIR")]
-    pub(super) from: PathBuf,
+    pub(crate) from: PathBuf,
     /// Another folder with log archives
     #[arg(long, value_name = "DIR")]
     log: Option<PathBuf>,
     /// The last log index to restore, or a time in Beijing such as 2027-01-01T09:30:00 [default: all that is there]
     #[arg(long, value_name = "INDEX|TIME", value_parser = until)]
-    pub(super) until: Option<Until>,
+    pub(crate) until: Option<Until>,
     /// The id of the cluster, if the folder has backups of several
     #[arg(long, value_name = "ID")]
-    pub(super) cluster: Option<String>,
+    pub(crate) cluster: Option<String>,
 }
 
 /// The end of a restore.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Until {
+pub(crate) enum Until {
     Index(u64),
     Time(Stamp),
 }
@@ -51,7 +51,7 @@ pub fn parse_time(text: &str) -> Option<Stamp> {
 
 impl Choice {
     /// The same choice for one cluster.
-    pub(super) fn of_cluster(&self, cluster: &str) -> Choice {
+    pub(crate) fn of_cluster(&self, cluster: &str) -> Choice {
         Choice { cluster: Some(cluster.into()), ..self.clone() }
     }
 
@@ -85,7 +85,7 @@ impl Choice {
     /// Fails if a plan would give up the work of a later cluster, unless `--until` says so.
     pub fn check_not_replaced(&self, plan: &RestorePlan) -> Result<(), CliError> {
         for folder in self.folders().filter(|_| self.until.is_none()) {
-            if let Some(successor) = super::replaced::successor(folder, &plan.backup.cluster, plan.until)? {
+            if let Some(successor) = crate::replaced::successor(folder, &plan.backup.cluster, plan.until)? {
                 let message = tr!(
                     "a restore has replaced this cluster by {successor}, which has worked since",
                     successor
@@ -195,7 +195,7 @@ impl Choice {
     }
 
     /// Fails if an earlier cluster would stand in for one that has lost its backups.
-    pub(super) fn check_newest_cluster(&self, folder: &BackupFolder) -> Result<(), CliError> {
+    pub(crate) fn check_newest_cluster(&self, folder: &BackupFolder) -> Result<(), CliError> {
         let Some(newest) = known_files(&self.from)?.into_iter().max_by_key(|file| file.index) else {
             return Ok(());
         };
@@ -229,7 +229,7 @@ impl Choice {
     }
 
     /// The backups and archives in the folders of `--log` and `--from`.
-    pub(super) fn read_folders(&self) -> Result<BackupFolder, CliError> {
+    pub(crate) fn read_folders(&self) -> Result<BackupFolder, CliError> {
         let mut all = BackupFolder::default();
         for path in self.folders() {
             let folder = BackupFolder::read(path).map_err(from_fault)?;
@@ -253,7 +253,7 @@ impl Choice {
 }
 
 /// The error for a cluster of which a folder has only archives or damaged backups.
-pub(super) fn no_intact_backup(cluster: &str) -> CliError {
+pub(crate) fn no_intact_backup(cluster: &str) -> CliError {
     let message = tr!("the folder has files of cluster {cluster}, but no intact backup of it", cluster);
     CliError::new(Exit::Differs, message)
         .next(tr!("use another copy of the folder; or choose an earlier cluster: --cluster ID"))

@@ -4,69 +4,43 @@
 //! is archived meanwhile, because that can take hours. A run succeeds only if the folder restores up to its start, and
 //! then tells the cluster so.
 
-use super::nodes::try_each_node;
-use super::prune::{Retention, prune, remove_remains};
-use super::replaced::{schedule_path, successor};
-use super::save::{self, Proof};
-use super::{archive, backup_error, blocking, integrity};
-use crate::cli_error::{CliError, Exit, from_fault};
-use crate::remote::connect::{Connection, Nodes, connect};
-use crate::show;
+use crate::nodes::try_each_node;
+use crate::prune::{Retention, prune, remove_remains};
+use crate::replaced::{schedule_path, successor};
+use crate::save::{self, Proof};
+use crate::schedule::{DAY_MS, Folder, Schedule, Step};
+use crate::{Error, archive, blocking, integrity};
 use client::trust::Purpose;
 use files::PartialFile;
 use futures::{FutureExt, TryFutureExt};
 use ledger::Stamp;
 use node::host::clock;
 use node::offline::backup::BackupFolder;
+use operator::connect::{Connection, Nodes, connect};
+use operator::show;
 use proto::v1;
-use serde::{Deserialize, Serialize};
+use runtime::{CliError, Exit};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-const HOUR_MS: u64 = 3_600_000;
-const DAY_MS: u64 = 24 * HOUR_MS;
-/// The pause after a backup that has failed. Each attempt reads the whole ledger.
-const RETRY_MS: u64 = HOUR_MS / 4;
 const ARCHIVE_INTERVAL: Duration = Duration::from_secs(60);
 /// The time before the end of its certificate from which the service says so.
 const EXPIRY_WARNING_DAYS: u64 = 30;
 
+/// The settings of the service.
 #[derive(Debug, clap::Args)]
 pub struct RunArgs {
     #[command(flatten)]
     nodes: Nodes,
     /// The folder of the backups
     #[arg(long, value_name = "DIR")]
-    pub(super) out: PathBuf,
+    pub out: PathBuf,
     /// The days between two full backups. Those in between are differential
     #[arg(long, value_name = "DAYS", default_value_t = 7, value_parser = clap::value_parser!(u16).range(1..))]
     full_every: u16,
     /// The days for which the ledger stays restorable to any moment
     #[arg(long, value_name = "DAYS", default_value_t = 35)]
     keep: u16,
-}
-
-/// The times at which a cluster's last backups were begun, in milliseconds since 1970.
-#[derive(Debug, Default, Serialize, Deserialize)]
-struct Schedule {
-    attempted: u64,
-    verified: u64,
-    full_verified: u64,
-    /// The log index of the last full backup that has passed its test restore.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    tested_index: Option<u64>,
-}
-
-impl Schedule {
-    /// A lost or damaged file only causes an early backup.
-    fn read(path: &Path) -> Schedule {
-        std::fs::read(path).ok().and_then(|bytes| serde_json::from_slice(&bytes).ok()).unwrap_or_default()
-    }
-
-    fn write(&self, path: &Path) -> Result<(), CliError> {
-        let text = serde_json::to_string(self).expect("it has only numbers");
-        files::replace(path, &text)
-    }
 }
 
 /// One run.
@@ -78,22 +52,22 @@ struct Service<'a> {
     now: u64,
 }
 
-pub(super) async fn run(args: &RunArgs) -> Result<Exit, CliError> {
+pub(crate) async fn run(args: &RunArgs) -> Result<(), Error> {
     let RunArgs { nodes, out, .. } = args;
     if !out.is_dir() {
         let error = CliError::new(Exit::InputOutput, tr!("there is no folder {place}", out.display()));
-        return Err(error.next(tr!("mount its disk, or make the folder")));
+        return Err(error.next(tr!("mount its disk, or make the folder")).into());
     }
     remove_remains(out);
     let _lock = PartialFile::create(out.join("run.lock"))?;
     let node = connect(nodes, Purpose::Operate).await?;
     warn_of_expiry(&node);
     let v1::ServerInfoResponse { cluster, ledger, time, applied_index, .. } =
-        node.server_info("backup").await?;
+        node.server_info("backup").await.map_err(Error::Node)?;
     check_not_replaced(out, &cluster, applied_index)?;
     let time = time.and_then(|time| node::wire::stamp_from_proto("time", &time).ok());
     let Stamp(now) = time.ok_or_else(|| node.invalid_response("time"))?;
-    Service { args, cluster, ledger, now }.run().await.map(|()| Exit::Done)
+    Service { args, cluster, ledger, now }.run().await
 }
 
 fn check_not_replaced(out: &Path, cluster: &str, index: u64) -> Result<(), CliError> {
@@ -115,7 +89,7 @@ fn warn_of_expiry(node: &Connection) {
 }
 
 impl Service<'_> {
-    async fn run(&self) -> Result<(), CliError> {
+    async fn run(&self) -> Result<(), Error> {
         let RunArgs { nodes, out, full_every, .. } = self.args;
         let path = schedule_path(out, &self.cluster);
         let mut schedule = Schedule::read(&path);
@@ -123,28 +97,29 @@ impl Service<'_> {
         let pruned = self.prune(&schedule).await;
         let archived = self.archive(Vec::new()).await;
 
-        // A time far in the future comes from a wrong clock, and must not end the backups.
-        let is_over = |since: u64, span: u64| self.now.abs_diff(since) >= span;
-        let has_failed = schedule.attempted != schedule.verified;
-        if has_failed && !is_over(schedule.attempted, RETRY_MS) {
-            let message = tr!("the last backup has failed, and is repeated after 15 minutes");
-            return Err(CliError::new(Exit::InputOutput, message).next("journalctl -u gongji-backup"));
-        }
         let is_full_lost = match schedule.tested_index {
             Some(index) => self.full_backup(index)?.is_none(),
             None => false,
         };
-        // If no node has the next entries any more, only a new backup lets the archive go on.
-        let has_gap = archived.as_ref().is_err_and(|error| error.exit == Exit::NotFound.code());
-        if !has_failed && !is_full_lost && !has_gap && !is_over(schedule.verified, DAY_MS) {
-            archived.and(pruned)?;
-            return self.confirm().await;
-        }
+        let has_gap = matches!(archived, Err(Error::LogCompacted(_) | Error::NoBackup(_)));
+        let changes = match schedule.next_step(self.now, *full_every, Folder { is_full_lost, has_gap }) {
+            Step::Nothing => {
+                archived.and(pruned)?;
+                return self.confirm().await;
+            }
+            Step::Pause => {
+                let message = tr!("the last backup has failed, and is repeated after 15 minutes");
+                return Err(CliError::new(Exit::InputOutput, message)
+                    .next("journalctl -u gongji-backup")
+                    .into());
+            }
+            Step::Changes => true,
+            Step::FullBackup => false,
+        };
 
         schedule.attempted = self.now;
         schedule.write(&path)?;
-        let needs_full = is_full_lost || is_over(schedule.full_verified, u64::from(*full_every) * DAY_MS);
-        let saved = self.while_archiving(save::store(nodes, out, !needs_full, Proof::TestRestore)).await?;
+        let saved = self.while_archiving(save::store(nodes, out, changes, Proof::TestRestore)).await?;
         save::confirm(nodes, &saved.head).await?;
         schedule.verified = self.now;
         let mut just_read = vec![saved.path];
@@ -164,15 +139,15 @@ impl Service<'_> {
         self.confirm().await
     }
 
-    fn full_backup(&self, index: u64) -> Result<Option<PathBuf>, CliError> {
-        let mut backups = BackupFolder::list(&self.args.out).map_err(from_fault)?.backups.into_iter();
+    fn full_backup(&self, index: u64) -> Result<Option<PathBuf>, Error> {
+        let mut backups = BackupFolder::list(&self.args.out)?.backups.into_iter();
         let found = backups
             .find(|(_, head)| head.cluster == self.cluster && head.index == index && head.base.is_none());
         Ok(found.map(|(path, _)| path))
     }
 
     /// A file is outdated only if this machine's clock agrees with the cluster's.
-    async fn prune(&self, schedule: &Schedule) -> Result<(), CliError> {
+    async fn prune(&self, schedule: &Schedule) -> Result<(), Error> {
         let now = self.now.min(clock::now().0);
         let retention = Retention {
             cluster: self.cluster.clone(),
@@ -185,44 +160,37 @@ impl Service<'_> {
     }
 
     /// Lets the folder restore up to now.
-    async fn archive(&self, just_read: Vec<PathBuf>) -> Result<(), CliError> {
+    async fn archive(&self, just_read: Vec<PathBuf>) -> Result<(), Error> {
         let RunArgs { nodes, out, .. } = self.args;
         let checked = self.check(just_read).await;
         if matches!(checked, Ok(None)) {
-            return Err(CliError::new(Exit::NotFound, tr!("there is no backup in {place}", out.display())));
+            return Err(Error::NoBackup(out.clone()));
         }
         let until = archive::fetch(nodes, out, Some(&self.cluster)).await?;
         if self.check(Vec::new()).await? < Some(until) {
             let message =
                 tr!("no backup in {place} can be restored to log index {until}", out.display(), until);
-            return Err(CliError::new(Exit::Differs, message).next("dmesg"));
+            return Err(CliError::new(Exit::Differs, message).next("dmesg").into());
         }
         Ok(())
     }
 
-    async fn check(&self, just_read: Vec<PathBuf>) -> Result<Option<u64>, CliError> {
+    async fn check(&self, just_read: Vec<PathBuf>) -> Result<Option<u64>, Error> {
         let out = self.args.out.clone();
         let cluster = self.cluster.clone();
         blocking(move || integrity::check_newest(&out, &cluster, &just_read)).await
     }
 
-    async fn check_older_files(&self, before: u64) -> Result<(), CliError> {
+    async fn check_older_files(&self, before: u64) -> Result<(), Error> {
         let out = self.args.out.clone();
         let cluster = self.cluster.clone();
         self.while_archiving(blocking(move || integrity::check_older(&out, &cluster, before))).await
     }
 
-    async fn confirm(&self) -> Result<(), CliError> {
+    async fn confirm(&self) -> Result<(), Error> {
         let tell = async |node: &Connection| {
-            // Nodes before 0.6.0 name no rule level, and lack the method.
-            if node.server_info("backup").await?.rule_level > 0 {
-                let request = v1::ConfirmArchiveRequest { cluster: self.cluster.clone() };
-                node.cluster()
-                    .confirm_archive(request)
-                    .await
-                    .map_err(|status| backup_error(&status, node))?;
-            }
-            Ok(())
+            let request = v1::ConfirmArchiveRequest { cluster: self.cluster.clone() };
+            node.cluster().confirm_archive(request).await.map_err(|status| Error::from_status(&status, node))
         };
         try_each_node(&self.args.nodes, tell).await?.freshness.map(drop)
     }
@@ -232,7 +200,7 @@ impl Service<'_> {
         let archiving = async {
             while tokio::time::timeout(ARCHIVE_INTERVAL, done.notified()).await.is_err() {
                 if let Err(error) = self.archive(Vec::new()).and_then(|()| self.confirm()).await {
-                    show::warning(&error.what);
+                    show::warning(error.summary());
                 }
             }
         };

@@ -1,50 +1,61 @@
 //! Chooses the node from which a backup is taken. The stale data of a node that is cut off must not count as a fresh backup.
 
-use crate::cli_error::{CliError, Exit};
-use crate::remote::connect::{Connection, Nodes, connect, connect_to_node, host_and_port};
-use crate::show;
+use crate::Error;
 use client::trust::{Name, Purpose};
+use futures::{Stream, TryStreamExt};
+use operator::connect::{Connection, Nodes, connect, connect_to_node, host_and_port};
+use operator::show;
 use proto::v1::{self, Role};
+use runtime::{CliError, Exit};
 use std::time::{Duration, Instant};
+use tokio::time::timeout;
+use tonic::Status;
 
 /// The most log entries that a node may lack to be asked first.
 const MAX_LAG_ENTRIES: u64 = 1_000;
 /// The time that a node gets to apply what the leader has applied.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// The longest wait for a message during a backup. While a node writes a snapshot, it sends one every second.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
+
 /// The result of a request to one of the nodes.
-pub(super) struct NodeResult<T> {
+pub(crate) struct NodeResult<T> {
     pub value: T,
     /// The leader's log index before the request. If no node has reached that, their data is saved all the same, but this
     /// is an error.
-    pub freshness: Result<u64, CliError>,
+    pub freshness: Result<u64, Error>,
 }
 
 /// Tries one node after the other until the request succeeds. Nodes that are least important for payments come first.
-pub(super) async fn try_each_node<T>(
+pub(crate) async fn try_each_node<T>(
     nodes: &Nodes,
-    mut request: impl AsyncFnMut(&Connection) -> Result<T, CliError>,
-) -> Result<NodeResult<T>, CliError> {
+    mut request: impl AsyncFnMut(&Connection) -> Result<T, Error>,
+) -> Result<NodeResult<T>, Error> {
     let (node, status) = connect_to_fresh_node(nodes).await?;
     let mut last_error = None;
-    let addresses =
-        addresses_by_preference(&status, &node.server_info("backup").await?, host_and_port(&node.address));
+    let addresses = addresses_by_preference(
+        &status,
+        &node.server_info("backup").await.map_err(Error::Node)?,
+        host_and_port(&node.address),
+    );
     for address in &addresses {
         let attempt = async {
             let is_last = addresses.last() == Some(address);
             let address = node.address_like_own(address);
-            let connection = connect_to_node(&address, node.keyring.as_ref(), &Purpose::Operate).await?;
+            let connection = connect_to_node(&address, node.keyring.as_ref(), &Purpose::Operate)
+                .await
+                .map_err(Error::Node)?;
             let freshness = match check_fresh(&status) {
                 Ok(index) if is_last => wait_for_index(&connection, index).await,
                 Ok(index) => Ok(wait_for_index(&connection, index).await?),
                 Err(error) => Err(error),
             };
-            Ok::<_, CliError>(NodeResult { value: request(&connection).await?, freshness })
+            Ok::<_, Error>(NodeResult { value: request(&connection).await?, freshness })
         };
-        let node_errors = [Exit::Unreachable, Exit::NotFound, Exit::NotAllowed].map(Exit::code);
         match attempt.await {
-            Err(error) if node_errors.contains(&error.exit) => {
-                show::warning(&error.what);
+            Err(error @ (Error::Node(_) | Error::LogCompacted(_))) => {
+                show::warning(error.summary());
                 last_error = Some(error);
             }
             // The other nodes would return the same error.
@@ -52,16 +63,25 @@ pub(super) async fn try_each_node<T>(
         }
     }
     Err(last_error.unwrap_or_else(|| {
-        CliError::new(Exit::Unreachable, tr!("no node can be asked")).next("gongji status")
+        Error::Node(CliError::new(Exit::Unreachable, tr!("no node can be asked")).next("gongji status"))
     }))
 }
 
-async fn wait_for_index(node: &Connection, index: u64) -> Result<u64, CliError> {
+/// The next message of a stream from a node.
+pub(crate) async fn next_message<T>(
+    stream: &mut (impl Stream<Item = Result<T, Status>> + Unpin),
+    node: &Connection,
+) -> Result<Option<T>, Error> {
+    let next = timeout(IDLE_TIMEOUT, stream.try_next()).await.map_err(|_| Error::no_answer(node))?;
+    next.map_err(|status| Error::from_status(&status, node))
+}
+
+async fn wait_for_index(node: &Connection, index: u64) -> Result<u64, Error> {
     let started = Instant::now();
-    while node.server_info("backup").await?.applied_index < index {
+    while node.server_info("backup").await.map_err(Error::Node)?.applied_index < index {
         if started.elapsed() > CATCH_UP_TIMEOUT {
             let message = tr!("the node at {address} lacks the newest entries", node.address);
-            return Err(CliError::new(Exit::Unreachable, message).next("gongji status"));
+            return Err(Error::Node(CliError::new(Exit::Unreachable, message).next("gongji status")));
         }
         tokio::time::sleep(CATCH_UP_TIMEOUT / 100).await;
     }
@@ -115,7 +135,7 @@ fn addresses_by_preference(
 }
 
 /// The first node that reaches a leader with a quorum, with its list of the nodes. If there is none, the first that answers.
-async fn connect_to_fresh_node(nodes: &Nodes) -> Result<(Connection, v1::StatusResponse), CliError> {
+async fn connect_to_fresh_node(nodes: &Nodes) -> Result<(Connection, v1::StatusResponse), Error> {
     let first = connect(nodes, Purpose::Operate).await?;
     let status = first.status().await?;
     if check_fresh(&status).is_err() {
@@ -132,12 +152,12 @@ async fn connect_to_fresh_node(nodes: &Nodes) -> Result<(Connection, v1::StatusR
 }
 
 /// The last index that the leader has applied. Fails unless the nodes in this list have a leader and a quorum.
-fn check_fresh(status: &v1::StatusResponse) -> Result<u64, CliError> {
+fn check_fresh(status: &v1::StatusResponse) -> Result<u64, Error> {
     let has_quorum = status.margin.is_some_and(|margin| margin.spare >= 0);
     let leaders = status.nodes.iter().filter(|node| has_quorum && node.role() == Role::Leader);
     if let Some(index) = leaders.map(|leader| leader.applied_index).max() {
         return Ok(index);
     }
     let message = tr!("no node reaches a leader, so the backups may lack the newest entries");
-    Err(CliError::new(Exit::Unreachable, message).next("gongji status"))
+    Err(Error::Node(CliError::new(Exit::Unreachable, message).next("gongji status")))
 }

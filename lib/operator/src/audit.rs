@@ -1,7 +1,6 @@
 //! The audit of a running node, and the rendering of an audit's report.
 
-use super::connect::{Nodes, connect};
-use crate::cli_error::{CliError, Exit};
+use crate::connect::{Nodes, connect};
 use crate::show;
 use client::trust::Purpose;
 use comfy_table::Cell;
@@ -9,6 +8,7 @@ use i18n::relayed::fixed;
 use indicatif::ProgressBar;
 use proto::v1;
 use proto::v1::audit_response::Kind;
+use runtime::{CliError, Exit};
 use std::time::Duration;
 use tokio::time::timeout;
 

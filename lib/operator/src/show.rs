@@ -13,7 +13,6 @@ use serde_json::Value;
 use statement::data::LocalTime;
 use std::fmt;
 use std::io::{self, IsTerminal};
-use std::time::{Duration, Instant};
 use textwrap::core::display_width;
 
 /// The output format. JSON is proto3 JSON with the original field names, and numbers of 64 bits are strings.
@@ -57,7 +56,7 @@ pub fn origin(index: u64, node: u64) -> String {
 
 /// Prints a warning.
 pub fn warning(text: impl fmt::Display) {
-    eprintln!("{}", tr!("warning: {}", text));
+    runtime::log::write_line(&tr!("warning: {}", text));
 }
 
 /// A progress bar on stderr. It is hidden unless stderr is a terminal.
@@ -67,55 +66,6 @@ pub fn progress_bar(template: &str) -> ProgressBar {
     }
     ProgressBar::no_length()
         .with_style(ProgressStyle::with_template(template).expect("the template is well-formed"))
-}
-
-/// The interval between two lines of progress, where there is no terminal for a bar.
-const PROGRESS_LINE_INTERVAL: Duration = Duration::from_secs(10);
-
-/// The progress of a pass over many rows: a bar on a terminal, and otherwise a line every ten seconds.
-pub struct RowProgress {
-    bar: ProgressBar,
-    step: String,
-    total: Option<u64>,
-    last_report: Instant,
-}
-
-impl RowProgress {
-    pub fn new(step: String, total: Option<u64>) -> RowProgress {
-        let template =
-            if total.is_some() { "{msg} {wide_bar} {pos}/{len}  {eta}" } else { "{spinner} {msg} {pos}" };
-        let bar = progress_bar(template).with_message(step.clone());
-        if let Some(total) = total {
-            bar.set_length(total);
-        }
-        RowProgress { bar, step, total, last_report: Instant::now() }
-    }
-}
-
-impl load::PassProgress for RowProgress {
-    fn start_at(&mut self, rows: u64) {
-        self.bar.set_position(rows);
-        self.bar.reset_eta();
-    }
-
-    fn set(&mut self, rows: u64) {
-        self.bar.set_position(rows);
-        if self.last_report.elapsed() >= PROGRESS_LINE_INTERVAL && self.bar.is_hidden() {
-            self.last_report = Instant::now();
-            let step = &self.step;
-            let text = match self.total {
-                Some(total) => tr!("{step}: {rows} of {count} rows", step, rows, total),
-                None => tr!("{step}: {rows} rows", step, rows),
-            };
-            eprintln!("{text}");
-        }
-    }
-}
-
-impl Drop for RowProgress {
-    fn drop(&mut self) {
-        self.bar.finish_and_clear();
-    }
 }
 
 /// An empty table without borders and headings.
@@ -212,6 +162,12 @@ pub fn format_value(name: &str, value: &Value) -> String {
         Value::Bool(false) => tr!("false"),
         Value::Number(_) | Value::Object(_) => value.to_string(),
     }
+}
+
+/// Formats a ledger time in the scheme's time zone: "2026-10-03T08:00:00.123+08:00".
+pub fn format_stamp(stamp: Stamp) -> String {
+    let LocalTime { day, time } = LocalTime::of(stamp);
+    format!("{day}T{time}.{:03}+08:00", stamp.0 % 1_000)
 }
 
 /// Formats a timestamp in the scheme's time zone: `2026-12-17T16:00:00Z` becomes `2026-12-18

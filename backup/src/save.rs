@@ -1,25 +1,26 @@
 //! `gongji backup save`: takes a full backup from a node, or the changes since one.
 
-use super::folder::{LockedFile, quarantine, touch};
-use super::nodes::{NodeResult, try_each_node};
-use super::verify::test_restore;
-use super::{backup_error, blocking, describe, next_message, no_answer};
-use crate::cli::export::file::Target;
-use crate::cli_error::{CliError, Exit, from_fault};
-use crate::remote::connect::{Connection, Nodes};
-use crate::show;
-use files::{folder_of, with_suffix};
+use crate::folder::{LockedFile, quarantine, touch};
+use crate::inspect::describe;
+use crate::nodes::{NodeResult, next_message, try_each_node};
+use crate::verify::test_restore;
+use crate::{Error, blocking};
+use files::{Target, folder_of, with_suffix};
 use futures::stream::BoxStream;
 use futures::{StreamExt, TryStreamExt};
 use node::host::fault::Fault;
 use node::offline::backup::{BACKUP_EXTENSION, BackupFolder, CHANGES_EXTENSION, RestorePlan};
 use node::state::backup::{self, BackupHead};
+use operator::connect::{Connection, Nodes};
+use operator::fault::from_fault;
+use operator::show;
 use proto::v1;
+use runtime::CliError;
 use std::path::{Path, PathBuf};
 use tonic::Status;
 
 /// A backup in its file.
-pub(super) struct SavedBackup {
+pub(crate) struct SavedBackup {
     pub path: PathBuf,
     pub head: BackupHead,
     /// False if the folder already had this backup.
@@ -28,7 +29,7 @@ pub(super) struct SavedBackup {
 
 /// What a backup must pass before it gets its name.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Proof {
+pub(crate) enum Proof {
     ReadBack,
     /// A full backup is also restored and audited.
     TestRestore,
@@ -36,7 +37,7 @@ pub(super) enum Proof {
 
 impl Proof {
     /// Does the rest for a backup that was read back.
-    async fn complete(self, path: &Path, head: &BackupHead) -> Result<(), CliError> {
+    async fn complete(self, path: &Path, head: &BackupHead) -> Result<(), Error> {
         if self == Proof::ReadBack || head.base.is_some() {
             return Ok(());
         }
@@ -55,7 +56,7 @@ impl Proof {
 }
 
 /// The target of a backup. A name without the usual extension must be an existing folder.
-fn target(out: &Path) -> Result<Target, CliError> {
+fn target(out: &Path) -> Result<Target, Error> {
     let target = Target::new(out)?;
     let place = out.display().to_string();
     if matches!(target, Target::File(_)) && !place.ends_with(BACKUP_EXTENSION) {
@@ -64,37 +65,43 @@ fn target(out: &Path) -> Result<Target, CliError> {
             place,
             BACKUP_EXTENSION
         ))
-        .next(format!("mkdir -p {place}")));
+        .next(format!("mkdir -p {place}"))
+        .into());
     }
     Ok(target)
 }
 
-pub(super) async fn save(nodes: &Nodes, out: &Path, changes: bool) -> Result<Exit, CliError> {
+pub(crate) async fn save(nodes: &Nodes, out: &Path, changes: bool) -> Result<(), Error> {
     let saved = store(nodes, out, changes, Proof::ReadBack).await?;
     show::next_step(format!("gongji backup verify --from {}", saved.path.display()));
     confirm(nodes, &saved.head).await
 }
 
 /// Tells the cluster that a backup is stored and verified.
-pub(super) async fn confirm(nodes: &Nodes, head: &BackupHead) -> Result<Exit, CliError> {
+pub(crate) async fn confirm(nodes: &Nodes, head: &BackupHead) -> Result<(), Error> {
     let tell = async |node: &Connection| {
         let request = v1::ConfirmBackupRequest { cluster: head.cluster.clone() };
-        node.cluster().confirm_backup(request).await.map(drop).map_err(|status| backup_error(&status, node))
+        node.cluster()
+            .confirm_backup(request)
+            .await
+            .map(drop)
+            .map_err(|status| Error::from_status(&status, node))
     };
-    try_each_node(nodes, tell).await?.freshness.map(|_| Exit::Done)
+    try_each_node(nodes, tell).await?.freshness.map(drop)
 }
 
 /// Takes a backup, and reads it back. One from a node without a leader is stored, too, but that is an error.
-pub(super) async fn store(
+pub(crate) async fn store(
     nodes: &Nodes,
     out: &Path,
     changes: bool,
     proof: Proof,
-) -> Result<SavedBackup, CliError> {
+) -> Result<SavedBackup, Error> {
     let target = target(out)?;
     if changes && matches!(target, Target::File(_)) {
         return Err(CliError::usage(tr!("--changes needs the folder of the backups"))
-            .next(format!("gongji backup save --changes --out {}", folder_of(out).display())));
+            .next(format!("gongji backup save --changes --out {}", folder_of(out).display()))
+            .into());
     }
     let save = async |node: &Connection| {
         let base = if changes { newest_whole_backup(node, out).await? } else { None };
@@ -115,9 +122,9 @@ pub(super) async fn store(
 }
 
 /// The file and the log index of the newest full backup of a node's cluster in a folder.
-async fn newest_whole_backup(node: &Connection, folder: &Path) -> Result<Option<(PathBuf, u64)>, CliError> {
-    let cluster = node.server_info("backup").await?.cluster;
-    let mut backups = BackupFolder::list(folder).map_err(from_fault)?.backups.into_iter();
+async fn newest_whole_backup(node: &Connection, folder: &Path) -> Result<Option<(PathBuf, u64)>, Error> {
+    let cluster = node.server_info("backup").await.map_err(Error::Node)?.cluster;
+    let mut backups = BackupFolder::list(folder)?.backups.into_iter();
     let newest = backups.rfind(|(_, head)| head.cluster == cluster && head.base.is_none());
     Ok(newest.map(|(path, head)| (path, head.index)))
 }
@@ -129,12 +136,11 @@ async fn save_changes(
     base: &Path,
     index: u64,
     proof: Proof,
-) -> Result<SavedBackup, CliError> {
+) -> Result<SavedBackup, Error> {
     let saved = save_from(node, target, Some(index), proof).await;
-    let file_errors = [Exit::Differs, Exit::InputOutput].map(Exit::code);
     match &saved {
         Ok(changes) if changes.head.base.is_some() => touch(base),
-        Err(error) if file_errors.contains(&error.exit) => {
+        Err(Error::Fault(_)) => {
             if let Err(damage) = backup::verify_backup(base) {
                 let whole = save_from(node, target, None, proof).await?;
                 if whole.path != base {
@@ -166,18 +172,19 @@ async fn save_from(
     target: &Target,
     since: Option<u64>,
     proof: Proof,
-) -> Result<SavedBackup, CliError> {
-    let mut responses = request_backup(node, since).await.map_err(|status| backup_error(&status, node))?;
+) -> Result<SavedBackup, Error> {
+    let mut responses =
+        request_backup(node, since).await.map_err(|status| Error::from_status(&status, node))?;
     let bar = show::progress_bar("{wide_bar} {bytes}/{total_bytes}  {eta}");
     let first = loop {
         match next_message(&mut responses, node).await? {
             Some(response) if response.piece.is_empty() => bar.tick(),
             Some(response) => break response,
-            None => return Err(no_answer(node)),
+            None => return Err(Error::no_answer(node)),
         }
     };
     bar.set_length(first.total_bytes);
-    let head = BackupHead::from_file_start(&first.piece).ok_or_else(|| no_answer(node))?;
+    let head = BackupHead::from_file_start(&first.piece).ok_or_else(|| Error::no_answer(node))?;
     let (path, temporary) = match target {
         Target::File(path) => (path.clone(), with_suffix(path, ".part")),
         Target::Folder(folder) => {
@@ -213,7 +220,7 @@ async fn save_from(
     bar.finish_and_clear();
     // The backup only counts after it was read back. Changes are read together with their full backup.
     let written = file.part.path.clone();
-    let head = blocking(move || backup::verify_backup(&written).map_err(from_fault)).await?;
+    let head = node::host::blocking(move || backup::verify_backup(&written)).await.map_err(Fault::from)??;
     proof.complete(&file.part.path, &head).await?;
     if let Some(damage) = damage {
         quarantine(&path, &from_fault(damage))?;
@@ -240,7 +247,7 @@ mod tests {
     #[test]
     fn a_backup_does_not_take_the_name_of_a_missing_folder() {
         let folder = tempfile::tempdir().expect("a folder");
-        let error = target(&folder.path().join("backup")).expect_err("refused");
+        let error = CliError::from(target(&folder.path().join("backup")).expect_err("refused"));
         assert!(error.exit == 2 && error.next.starts_with("mkdir -p "), "{error}");
         assert!(matches!(target(&folder.path().join("a.backup")), Ok(Target::File(_))));
         assert!(matches!(target(folder.path()), Ok(Target::Folder(_))));

@@ -1,6 +1,6 @@
 //! Connects to a node. If that fails, the error names the step that failed.
 
-use crate::cli_error::{CliError, Exit, describe_client_error, exit_of, next_step};
+use crate::fault::next_step;
 use crate::show;
 use client::trust::{NodeConnector, Purpose};
 use client::{Client, Keyring};
@@ -9,6 +9,7 @@ use node::host::cause;
 use proto::v1::cluster_client::ClusterClient;
 use proto::v1::query_client::QueryClient;
 use proto::v1::{self, Reason};
+use runtime::{CliError, Exit, describe_client_error, exit_of};
 use std::io;
 use std::path::PathBuf;
 use std::time::Duration;

@@ -1,32 +1,30 @@
 //! `gongji backup log`: archives the log entries after a backup.
 
-use super::folder::LockedFile;
-use super::nodes::{NodeResult, try_each_node};
-use super::{backup_error, next_message, no_answer};
-use crate::cli_error::{CliError, Exit, from_fault};
-use crate::remote::connect::{Connection, Nodes};
-use crate::show;
+use crate::Error;
+use crate::folder::LockedFile;
+use crate::nodes::{NodeResult, next_message, try_each_node};
 use node::offline::backup::{BackupFolder, archive_name};
 use node::state::backup::{self, ArchiveHead, ArchiveWriter};
+use operator::connect::{Connection, Nodes};
+use operator::show;
 use proto::v1;
+use runtime::{CliError, Exit};
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 
-pub(super) async fn log(nodes: &Nodes, out: &Path) -> Result<Exit, CliError> {
+pub(crate) async fn log(nodes: &Nodes, out: &Path) -> Result<(), Error> {
     if !out.is_dir() {
         let place = out.display();
-        return Err(CliError::usage(tr!("there is no folder {place}", place)).next(tr!(
-            "mkdir -p {place}; gongji backup save --out {place}",
-            place,
-            place
-        )));
+        return Err(CliError::usage(tr!("there is no folder {place}", place))
+            .next(tr!("mkdir -p {place}; gongji backup save --out {place}", place, place))
+            .into());
     }
-    fetch(nodes, out, None).await.map(|_| Exit::Done)
+    fetch(nodes, out, None).await.map(drop)
 }
 
 /// Fetches the entries that are missing between the oldest backup and the last archive.
-pub(super) async fn fill_gaps(nodes: &Nodes, out: &Path, cluster: &str) -> Result<(), CliError> {
-    let folder = BackupFolder::list(out).map_err(from_fault)?;
+pub(crate) async fn fill_gaps(nodes: &Nodes, out: &Path, cluster: &str) -> Result<(), Error> {
+    let folder = BackupFolder::list(out)?;
     let Some((_, oldest)) = folder.backups.iter().find(|(_, head)| head.cluster == cluster) else {
         return Ok(());
     };
@@ -38,7 +36,7 @@ pub(super) async fn fill_gaps(nodes: &Nodes, out: &Path, cluster: &str) -> Resul
                 archive(node, info_of(node, Some(cluster)).await?, out, next..=last).await
             };
             match try_each_node(nodes, fetch).await {
-                Err(error) if error.exit == Exit::NotFound.code() => {
+                Err(Error::LogCompacted(_)) => {
                     show::warning(tr!(
                         "log entries {from} to {until} are lost, so no restore can end among them",
                         next,
@@ -54,19 +52,19 @@ pub(super) async fn fill_gaps(nodes: &Nodes, out: &Path, cluster: &str) -> Resul
 }
 
 /// Describes a node, which must be in the expected cluster.
-async fn info_of(node: &Connection, expected: Option<&str>) -> Result<v1::ServerInfoResponse, CliError> {
-    let info = node.server_info("backup log").await?;
+async fn info_of(node: &Connection, expected: Option<&str>) -> Result<v1::ServerInfoResponse, Error> {
+    let info = node.server_info("backup log").await.map_err(Error::Node)?;
     if expected.is_some_and(|cluster| cluster != info.cluster) {
         let message = tr!("the addresses lead to more than one cluster");
-        return Err(
-            CliError::new(Exit::WrongCluster, message).next(format!("gongji status --addr {}", node.address))
-        );
+        return Err(CliError::new(Exit::WrongCluster, message)
+            .next(format!("gongji status --addr {}", node.address))
+            .into());
     }
     Ok(info)
 }
 
 /// Archives what the folder lacks. Returns the log index that the cluster had reached before.
-pub(super) async fn fetch(nodes: &Nodes, out: &Path, expected: Option<&str>) -> Result<u64, CliError> {
+pub(crate) async fn fetch(nodes: &Nodes, out: &Path, expected: Option<&str>) -> Result<u64, Error> {
     let mut gap = None;
     let mut result = try_each_node(nodes, async |node| log_from(node, expected, out, &mut gap).await).await;
     if let (Err(_), Some(Gap { cluster, from, until })) = (&result, gap) {
@@ -107,9 +105,9 @@ async fn log_from(
     expected: Option<&str>,
     out: &Path,
     gap: &mut Option<Gap>,
-) -> Result<Option<(PathBuf, ArchiveHead)>, CliError> {
+) -> Result<Option<(PathBuf, ArchiveHead)>, Error> {
     let info = info_of(node, expected).await?;
-    let folder = BackupFolder::list(out).map_err(from_fault)?;
+    let folder = BackupFolder::list(out)?;
     let cluster = info.cluster.clone();
     let archived = folder.archived_until(&cluster).ok_or_else(|| {
         let place = out.display();
@@ -121,9 +119,7 @@ async fn log_from(
     })?;
     let result = archive(node, info, out, archived + 1..=u64::MAX).await;
     let newest = folder.backups.iter().rfind(|(_, head)| head.cluster == cluster && head.index > archived);
-    if let (Err(error), Some((_, newest))) = (&result, newest)
-        && error.exit == Exit::NotFound.code()
-    {
+    if let (Err(Error::LogCompacted(_)), Some((_, newest))) = (&result, newest) {
         *gap = Some(Gap { cluster, from: archived + 1, until: newest.index });
     }
     result
@@ -135,11 +131,11 @@ async fn archive(
     info: v1::ServerInfoResponse,
     out: &Path,
     range: RangeInclusive<u64>,
-) -> Result<Option<(PathBuf, ArchiveHead)>, CliError> {
+) -> Result<Option<(PathBuf, ArchiveHead)>, Error> {
     let (from, last) = range.into_inner();
     let response = node.cluster().read_log(v1::ReadLogRequest { from }).await;
-    let mut responses = response.map_err(|status| backup_error(&status, node))?.into_inner();
-    let first = next_message(&mut responses, node).await?.ok_or_else(|| no_answer(node))?;
+    let mut responses = response.map_err(|status| Error::from_status(&status, node))?.into_inner();
+    let first = next_message(&mut responses, node).await?.ok_or_else(|| Error::no_answer(node))?;
     let v1::ServerInfoResponse { cluster, version: program, .. } = info;
     let (until, digest) =
         if last < first.until { (last, String::new()) } else { (first.until, first.digest) };
@@ -148,18 +144,18 @@ async fn archive(
         return Ok(None);
     }
     let file = LockedFile::create(out.join("log.part"))?;
-    let mut writer = ArchiveWriter::create(&file.part.path, &head).map_err(from_fault)?;
+    let mut writer = ArchiveWriter::create(&file.part.path, &head)?;
     'pages: while let Some(response) = next_message(&mut responses, node).await? {
         for entry in response.entries {
             if entry.index > until {
                 break 'pages;
             }
-            writer.append(entry.index, &entry.bytes).map_err(from_fault)?;
+            writer.append(entry.index, &entry.bytes)?;
         }
     }
-    writer.finish().map_err(from_fault)?;
+    writer.finish()?;
     // The archive only counts after it was read back.
-    backup::read_archive(&file.part.path, |_, _| Ok(())).map_err(from_fault)?;
+    backup::read_archive(&file.part.path, |_, _| Ok(()))?;
     let path = out.join(archive_name(&head));
     file.part.rename(&path)?;
     Ok(Some((path, head)))

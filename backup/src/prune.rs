@@ -1,13 +1,14 @@
 //! Deletes the files that no restore needs any more.
 
-use super::SCRATCH_NAME;
-use super::folder::LockedFile;
-use super::integrity::{keep_if_intact, named_files};
-use crate::cli_error::{CliError, from_fault};
+use crate::SCRATCH_NAME;
+use crate::folder::LockedFile;
+use crate::integrity::{keep_if_intact, named_files};
 use files::io_error;
 use ledger::Stamp;
 use node::offline::backup::{BackupFolder, Restore};
 use node::state::backup::BackupHead;
+use operator::fault::from_fault;
+use runtime::CliError;
 use std::path::{Path, PathBuf};
 
 /// A cluster that has had a backup within this time may still run.
@@ -15,7 +16,7 @@ const RUNNING_MS: u64 = 2 * 86_400_000;
 
 /// What must stay restorable.
 #[derive(Clone)]
-pub(super) struct Retention {
+pub(crate) struct Retention {
     pub cluster: String,
     /// The id of the ledger's first cluster.
     pub ledger: String,
@@ -25,8 +26,8 @@ pub(super) struct Retention {
 }
 
 /// Deletes what killed runs have left.
-pub(super) fn remove_remains(out: &Path) {
-    crate::temp_dir::remove_abandoned(SCRATCH_NAME, out);
+pub(crate) fn remove_remains(out: &Path) {
+    operator::temp_dir::remove_abandoned(SCRATCH_NAME, out);
     for part in ["backup.part", "log.part"].map(|name| out.join(name)) {
         if part.exists() {
             // This fails while another command writes the file.
@@ -36,7 +37,7 @@ pub(super) fn remove_remains(out: &Path) {
 }
 
 /// Deletes the files before the oldest full backup that is needed, once that one has proved to be intact.
-pub(super) fn prune(out: &Path, retention: &Retention) -> Result<(), CliError> {
+pub(crate) fn prune(out: &Path, retention: &Retention) -> Result<(), CliError> {
     let Retention { cluster, keep_from, tested, .. } = retention;
     loop {
         let mut folder = BackupFolder::list(out).map_err(from_fault)?;

@@ -1,6 +1,6 @@
 //! Temporary directories on a real disk.
 
-use crate::cli_error::{CliError, Exit};
+use runtime::{CliError, Exit};
 use std::fs::{self, File, Permissions};
 use std::io;
 use std::os::unix::fs::PermissionsExt;

@@ -1,31 +1,34 @@
 //! `gongji backup verify`: test restores, which change nothing.
 
-use super::choice::{Choice, no_intact_backup};
-use super::folder::scratch_parents;
-use super::integrity::{check_heads, named_files};
-use super::{SCRATCH_NAME, describe};
-use crate::cli_error::{CliError, Exit, from_fault};
-use crate::remote::audit;
-use crate::show;
-use crate::temp_dir::TempDir;
+use crate::SCRATCH_NAME;
+use crate::choice::{Choice, no_intact_backup};
+use crate::folder::scratch_parents;
+use crate::inspect::describe;
+use crate::integrity::{check_heads, named_files};
 use node::offline::audit::AuditProgress;
 use node::offline::backup::{BackupFolder, RestorePlan, rebuild};
+use operator::audit;
+use operator::fault::from_fault;
+use operator::show;
+use operator::temp_dir::TempDir;
+use runtime::{CliError, Exit};
 use std::collections::BTreeSet;
 use std::path::Path;
 
-pub(super) fn run(choice: &Choice, scratch: Option<&Path>) -> Result<Exit, CliError> {
+/// Restores the chosen backup as a test. Of a folder, that is the newest one of each cluster.
+pub fn verify(choice: &Choice, scratch: Option<&Path>) -> Result<(), CliError> {
     let verify = |choice: &Choice| {
         let plan = choice.source()?;
         test_restore(&plan, scratch, &tr!("--scratch with a folder on a disk")).map(|()| plan)
     };
     if !choice.from.is_dir() || choice.until.is_some() {
-        return verify(choice).map(|_| Exit::Done);
+        return verify(choice).map(drop);
     }
     let folder = choice.read_folders()?;
     choice.check_newest_cluster(&folder)?;
     if folder.backups.is_empty() || choice.cluster.is_some() {
         name_unchecked(&folder, &[verify(choice)?]);
-        return check_heads(&choice.from, &folder, choice.cluster.as_deref()).map(|()| Exit::Done);
+        return check_heads(&choice.from, &folder, choice.cluster.as_deref());
     }
 
     // A rehearsal's cluster looks like the successor of the real one, so no cluster stands in for another.
@@ -44,11 +47,11 @@ pub(super) fn run(choice: &Choice, scratch: Option<&Path>) -> Result<Exit, CliEr
         })?);
     }
     name_unchecked(&folder, &checked);
-    check_heads(&choice.from, &folder, None).map(|()| Exit::Done)
+    check_heads(&choice.from, &folder, None)
 }
 
 /// Restores into a temporary folder, and audits the ledger. `without_room` is the next step if there is no place for that.
-pub(super) fn test_restore(
+pub(crate) fn test_restore(
     plan: &RestorePlan,
     scratch: Option<&Path>,
     without_room: &str,

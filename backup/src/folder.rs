@@ -1,22 +1,22 @@
 //! Writes to the folder of the backups. It may be on a share, and other users may own its files.
 
-use crate::cli_error::CliError;
-use crate::show;
 use files::{PartialFile, folder_of, io_error, with_suffix};
+use operator::show;
+use runtime::CliError;
 use rustix::fs::{AtFlags, CWD, Timespec, Timestamps, UTIME_NOW, utimensat};
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
 
 /// A file that is being written, and can be read back meanwhile.
-pub(super) struct LockedFile {
+pub(crate) struct LockedFile {
     pub part: PartialFile,
     /// Keeps other commands away. On SMB, a lock on the file itself would forbid reading it back.
     _lock: PartialFile,
 }
 
 impl LockedFile {
-    pub(super) fn create(path: PathBuf) -> Result<LockedFile, CliError> {
+    pub(crate) fn create(path: PathBuf) -> Result<LockedFile, CliError> {
         let lock = PartialFile::create(with_suffix(&path, ".lock"))?;
         let part = PartialFile::create(path)?;
         part.unlock()?;
@@ -25,7 +25,7 @@ impl LockedFile {
 }
 
 /// Updates the modification time of a file that is still needed. Old backups are deleted by the time of their files.
-pub(super) fn touch(path: &Path) {
+pub(crate) fn touch(path: &Path) {
     // Everybody who may write a file may give it the present time. Only its owner may name a time.
     let now = Timespec { tv_sec: 0, tv_nsec: UTIME_NOW };
     let times = Timestamps { last_access: now, last_modification: now };
@@ -37,7 +37,7 @@ pub(super) fn touch(path: &Path) {
 }
 
 /// Gives a damaged file a name that no command takes for a backup.
-pub(super) fn quarantine(path: &Path, damage: &CliError) -> Result<(), CliError> {
+pub(crate) fn quarantine(path: &Path, damage: &CliError) -> Result<(), CliError> {
     let aside = with_suffix(path, ".damaged");
     fs::rename(path, &aside).map_err(|error| io_error("write", &aside, &error))?;
     show::warning(&damage.what);
@@ -46,7 +46,7 @@ pub(super) fn quarantine(path: &Path, damage: &CliError) -> Result<(), CliError>
 }
 
 /// The places for the temporary folder of a backup. A state needs folders that can be synced, and some shares have none.
-pub(super) fn scratch_parents(backup: &Path) -> Vec<PathBuf> {
+pub(crate) fn scratch_parents(backup: &Path) -> Vec<PathBuf> {
     let beside = folder_of(backup);
     match File::open(beside).and_then(|folder| folder.sync_all()) {
         Ok(()) => vec![beside.to_path_buf()],

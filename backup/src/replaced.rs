@@ -1,16 +1,16 @@
 //! Tells from a folder of backups whether a restore has replaced a cluster.
 
-use super::integrity::{NamedFile, named_files};
-use crate::cli_error::CliError;
+use crate::integrity::{NamedFile, named_files};
 use node::offline::backup::Restore;
+use runtime::CliError;
 use std::path::{Path, PathBuf};
 
-pub(super) fn schedule_path(out: &Path, cluster: &str) -> PathBuf {
+pub(crate) fn schedule_path(out: &Path, cluster: &str) -> PathBuf {
     out.join(format!("{cluster}.schedule"))
 }
 
 /// The cluster that a restore has made in place of this one, if the service has run for it. That of a rehearsal has no service.
-pub(super) fn successor(out: &Path, cluster: &str, index: u64) -> Result<Option<String>, CliError> {
+pub(crate) fn successor(out: &Path, cluster: &str, index: u64) -> Result<Option<String>, CliError> {
     let is_successor = |other: &&NamedFile| {
         other.cluster != cluster
             && Restore::of(&other.cluster).is_some_and(|restore| restore.begins > index)

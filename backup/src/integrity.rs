@@ -2,8 +2,7 @@
 //!
 //! `CLUSTER.checked` lists the files that a restore to the present needs, as they were when they were last read.
 
-use super::folder::quarantine;
-use crate::cli_error::{CliError, Exit, from_fault};
+use crate::folder::quarantine;
 use ledger::Stamp;
 use node::host::clock;
 use node::host::fault::Fault;
@@ -11,6 +10,8 @@ use node::offline::backup::{
     ARCHIVE_EXTENSION, BACKUP_EXTENSION, BackupFolder, CHANGES_EXTENSION, archive_name, parse_archive_name,
 };
 use node::state::backup;
+use operator::fault::from_fault;
+use runtime::{CliError, Exit};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -23,7 +24,7 @@ const RECORD_EXTENSION: &str = ".checked";
 const RECHECK_MS: u64 = 3_600_000;
 
 /// A backup or an archive, by its name alone. It may have been set aside.
-pub(super) struct NamedFile {
+pub(crate) struct NamedFile {
     pub path: PathBuf,
     pub cluster: String,
     /// Its last log index.
@@ -48,23 +49,23 @@ impl NamedFile {
         })
     }
 
-    pub(super) fn is_archive(&self) -> bool {
+    pub(crate) fn is_archive(&self) -> bool {
         self.extension.starts_with(ARCHIVE_EXTENSION)
     }
 
-    pub(super) fn is_set_aside(&self) -> bool {
+    pub(crate) fn is_set_aside(&self) -> bool {
         self.extension.ends_with(".damaged")
     }
 }
 
 /// The files of a folder that have the names which this program gives.
-pub(super) fn named_files(folder: &Path) -> Result<Vec<NamedFile>, CliError> {
+pub(crate) fn named_files(folder: &Path) -> Result<Vec<NamedFile>, CliError> {
     let all = node::state::files::list(folder).map_err(from_fault)?;
     Ok(all.into_iter().filter_map(|(_, path)| NamedFile::parse(path)).collect())
 }
 
 /// The same, with the files that the last check has seen there.
-pub(super) fn known_files(folder: &Path) -> Result<Vec<NamedFile>, CliError> {
+pub(crate) fn known_files(folder: &Path) -> Result<Vec<NamedFile>, CliError> {
     let mut files = named_files(folder)?;
     for (name, path) in node::state::files::list(folder).map_err(from_fault)? {
         if name.ends_with(RECORD_EXTENSION) {
@@ -86,7 +87,7 @@ fn unusable_files(path: &Path, read: &BackupFolder) -> Result<Vec<NamedFile>, Cl
 }
 
 /// Fails if this user may not read a backup or an archive. The file would pass for a damaged one, and be given up.
-pub(super) fn check_readable(path: &Path, read: &BackupFolder) -> Result<(), CliError> {
+pub(crate) fn check_readable(path: &Path, read: &BackupFolder) -> Result<(), CliError> {
     let is_denied = |file: &NamedFile| {
         fs::File::open(&file.path).is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied)
     };
@@ -100,7 +101,7 @@ pub(super) fn check_readable(path: &Path, read: &BackupFolder) -> Result<(), Cli
 }
 
 /// Fails if the head of a backup or an archive of a cluster, or of any cluster, is damaged.
-pub(super) fn check_heads(path: &Path, read: &BackupFolder, cluster: Option<&str>) -> Result<(), CliError> {
+pub(crate) fn check_heads(path: &Path, read: &BackupFolder, cluster: Option<&str>) -> Result<(), CliError> {
     let is_damaged = |file: &NamedFile| {
         // The service may have added the file since the folder was read.
         read.damaged.iter().any(|fault| fault.to_string().contains(&*file.path.to_string_lossy()))
@@ -128,7 +129,7 @@ fn read_record(path: &Path) -> Record {
 
 /// Checks the files that a restore to the present needs. Those in `just_read` are known to be intact. Returns the log
 /// index that the intact files reach, if there is a backup among them.
-pub(super) fn check_newest(
+pub(crate) fn check_newest(
     out: &Path,
     cluster: &str,
     just_read: &[PathBuf],
@@ -183,7 +184,7 @@ fn set_aside_unlisted(out: &Path, cluster: &str, folder: &BackupFolder) -> Resul
 }
 
 /// Reads the files from before a log index.
-pub(super) fn check_older(out: &Path, cluster: &str, before: u64) -> Result<(), CliError> {
+pub(crate) fn check_older(out: &Path, cluster: &str, before: u64) -> Result<(), CliError> {
     for file in named_files(out)? {
         let is_older = file.index < before || file.index == before && file.is_archive();
         if file.cluster == cluster && is_older && !file.is_set_aside() {
@@ -194,7 +195,7 @@ pub(super) fn check_older(out: &Path, cluster: &str, before: u64) -> Result<(), 
 }
 
 /// Reads a whole file. Returns false if it was damaged, and is set aside now.
-pub(super) fn keep_if_intact(path: &Path) -> Result<bool, CliError> {
+pub(crate) fn keep_if_intact(path: &Path) -> Result<bool, CliError> {
     let read = if is_archive(path) { verify_archive(path) } else { backup::verify_backup(path).map(drop) };
     match read {
         Err(damage @ Fault::Corrupt { .. }) => quarantine(path, &from_fault(damage)).map(|()| false),

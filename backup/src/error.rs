@@ -1,0 +1,73 @@
+//! The errors of a backup, by what can be done about them.
+
+use node::host::fault::Fault;
+use operator::connect::{Connection, status_error};
+use operator::fault::from_fault;
+use proto::v1::Reason;
+use runtime::{CliError, Exit};
+use std::path::PathBuf;
+use tonic::Status;
+
+/// The reason for which a backup or an archive was not stored.
+#[derive(Clone, Debug)]
+pub enum Error {
+    /// A node does not answer, lags, or refuses. Another one may do.
+    Node(CliError),
+    /// A node no longer has the wanted log entries. If none has, only a new backup lets the archive go on.
+    LogCompacted(CliError),
+    /// The folder has no backup that the log could continue.
+    NoBackup(PathBuf),
+    /// A backup or an archive is damaged, or cannot be read.
+    Fault(Fault),
+    /// Only a person can help.
+    Other(CliError),
+}
+
+impl Error {
+    /// The error for a status that a node has returned.
+    pub(crate) fn from_status(status: &Status, node: &Connection) -> Error {
+        let error = status_error(status, &node.address, "backup");
+        match proto::status::reason_of(status) {
+            Some(Reason::IndexCompacted) => Error::LogCompacted(error),
+            _ => Error::Node(error),
+        }
+    }
+
+    pub(crate) fn no_answer(node: &Connection) -> Error {
+        let address = &node.address;
+        let error =
+            CliError::new(Exit::Unreachable, tr!("backup at {address}: the node no longer answers", address));
+        Error::Node(error.next(format!("gongji status --addr {address}")))
+    }
+
+    /// The first line of the error, for a warning.
+    pub(crate) fn summary(&self) -> String {
+        CliError::from(self.clone()).what
+    }
+}
+
+impl From<Fault> for Error {
+    fn from(fault: Fault) -> Error {
+        Error::Fault(fault)
+    }
+}
+
+impl From<CliError> for Error {
+    fn from(error: CliError) -> Error {
+        Error::Other(error)
+    }
+}
+
+impl From<Error> for CliError {
+    fn from(error: Error) -> CliError {
+        match error {
+            Error::Node(error) | Error::Other(error) => error,
+            Error::LogCompacted(error) => CliError { exit: Exit::NotFound.code(), ..error }
+                .next(tr!("gongji backup save into the same folder: the archive goes on behind that backup")),
+            Error::NoBackup(folder) => {
+                CliError::new(Exit::NotFound, tr!("there is no backup in {place}", folder.display()))
+            }
+            Error::Fault(fault) => from_fault(fault),
+        }
+    }
+}
