@@ -277,7 +277,15 @@ impl<R: Read> TableReader<R> {
         {
             return Ok(false);
         }
-        if *last >= width {
+        if cells.iter().filter(|cell| (0..width).any(|column| self.header.is_heading(column, cell))).count()
+            > 1
+        {
+            return Err(tr!(
+                "line {line} has other headings than the table above it: give each table its own file",
+                self.line()
+            ));
+        }
+        if *last >= width || texts.len() > width && cells.windows(2).any(is_split_amount) {
             let line = self.line();
             return Err(tr!("line {line} has more cells than headings: is a comma in an amount?", line));
         }
@@ -334,7 +342,7 @@ impl<R: Read> TableReader<R> {
         {
             let cell = cell_name(self.line() - 1, position);
             return Err(tr!(
-                "{name}: the cell {cell} has a formula without a result. Open the file in a spreadsheet, and save it",
+                "{name}: the cell {cell} has a formula without a result. Open the file in a spreadsheet, and save it as xlsx",
                 name,
                 cell
             ));
@@ -469,6 +477,12 @@ impl<R: Read> TableReader<R> {
             | ColumnType::Entry => text(cell.into_owned()),
         })
     }
+}
+
+/// True for the two cells that a comma makes of `1,234.50`.
+fn is_split_amount(pair: &[&str]) -> bool {
+    let has_thousands = pair[1].find('.') == Some(3);
+    has_thousands && !pair[0].starts_with('0') && yuan::parse(&pair.join(",")).is_some()
 }
 
 /// Opens a file, and passes it to `read`. An error names the file.

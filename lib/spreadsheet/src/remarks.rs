@@ -134,7 +134,7 @@ pub fn named_unit(cell: &str) -> Option<&'static str> {
     if cell.contains("单位:") || cell.contains("单位：") {
         other_unit(cell)
     } else {
-        UNITS.into_iter().find(|unit| cell == *unit)
+        UNITS.into_iter().find(|unit| cell.trim_matches(['(', ')', '（', '）']) == *unit)
     }
 }
 

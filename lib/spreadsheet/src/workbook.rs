@@ -6,8 +6,9 @@
 mod archive;
 mod display;
 mod sheet_csv;
+mod unseen;
 
-use calamine::{Data, DataRef, Reader, SheetType, SheetVisible, Sheets, Xlsx};
+use calamine::{DataRef, Reader, SheetType, SheetVisible, Sheets, Xlsx};
 use calamine::{Ods, OdsError, Xls, XlsError, XlsxError};
 use display::{NumberFormat, display_cell};
 use sheet_csv::{TextCell, sheet_csv};
@@ -22,6 +23,8 @@ const ZIP_MAGIC: &[u8] = b"PK\x03\x04";
 const OLE_MAGIC: &[u8] = b"\xd0\xcf\x11\xe0";
 /// The largest file, and the largest csv of a sheet. Both are held in memory.
 const MAX_BYTES: usize = 512 << 20;
+/// The rows of a sheet in xls. A spreadsheet drops the others when it saves one.
+const XLS_ROWS: u32 = 1 << 16;
 
 /// The marker before a cell that the workbook holds as a number.
 pub const NUMBER_MARKER: char = '\u{1}';
@@ -66,6 +69,9 @@ impl Workbook {
         let is_uncalculated = archive::check(&bytes)?;
         let file: Input = Cursor::new(bytes.into());
         let sheets = calamine::open_workbook_auto_from_rs(file.clone()).map_err(|_| why_unreadable(&file))?;
+        if matches!(sheets, Sheets::Xlsb(_)) {
+            return Err(tr!("merged cells and number formats are not read from xlsb: save it as xlsx"));
+        }
         // Charts have no cells.
         let tables = sheets.sheets_metadata().iter().filter(|sheet| sheet.typ == SheetType::WorkSheet);
         let tabs: Vec<Tab> = tables
@@ -166,6 +172,12 @@ fn loaded_cells(
     name: &str,
 ) -> Result<impl Iterator<Item = Result<TextCell, String>> + use<>, String> {
     let values = sheets.worksheet_range(name).map_err(|_| damaged())?;
+    if matches!(sheets, Sheets::Xls(_)) && values.end().is_some_and(|(row, _)| row + 1 == XLS_ROWS) {
+        return Err(tr!(
+            "a sheet fills all {rows} rows that xls can hold, so it may be cut off: export it as xlsx or csv",
+            XLS_ROWS
+        ));
+    }
     let formulas = sheets.worksheet_formula(name).unwrap_or_default();
     let cell_at = |start: Option<(u32, u32)>, row: usize, column: usize, text| {
         let (above, left) = start.unwrap_or_default();
@@ -177,7 +189,10 @@ fn loaded_cells(
     let uncalculated = formulas
         .used_cells()
         .map(|(row, column, _)| cell_at(formulas.start(), row, column, UNCALCULATED.into()))
-        .filter(|cell| matches!(values.get_value((cell.row, cell.column)), None | Some(Data::Empty)));
+        // These formats store an empty text as they store a missing result.
+        .filter(|cell| {
+            values.get_value((cell.row, cell.column)).is_none_or(|value| value.to_string().is_empty())
+        });
     let mut cells: Vec<TextCell> = results.chain(uncalculated).collect();
     cells.sort_by_key(|cell| cell.row);
     Ok(cells.into_iter().map(Ok))

@@ -253,8 +253,9 @@ fn the_types_of_the_node_have_their_methods_in_their_own_layer() {
     let mut checked = 0;
     for (module, text) in &texts {
         let blocks = text.lines().filter(|line| !line.contains(" for "));
-        let blocks = blocks
-            .filter_map(|line| line.strip_prefix("impl ").or(line.strip_prefix("impl<")?.split("> ").nth(1)));
+        let blocks = blocks.filter_map(|line| {
+            line.strip_prefix("impl ").or_else(|| line.strip_prefix("impl<")?.split("> ").nth(1))
+        });
         for own in blocks.filter_map(name) {
             let defines = |text: &String| {
                 let definitions = ["struct ", "enum "].into_iter().flat_map(|word| text.split(word).skip(1));

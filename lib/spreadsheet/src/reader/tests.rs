@@ -89,6 +89,11 @@ fn what_cannot_be_read_is_named_with_its_place() {
     for (file, cause) in [
         ("row,amount\n1-0,\"98,60\"\n", amount),
         ("row,amount\n1-0,98,60\n", "line 2 has more cells than headings: is a comma in an amount?"),
+        ("row,amount,note\n1-0,1,234.50,\n", "line 2 has more cells than headings: is a comma in an amount?"),
+        (
+            "row,amount,fee\n1-0,1,2\nrow,fee,amount\n2-0,3,4\n",
+            "line 3 has other headings than the table above it: give each table its own file",
+        ),
         ("title\nrow,amonut\n1-0,1\n", "line 2 has no column amount"),
         ("row,amount,Amount\n1-0,1,2\n", "there are two columns \"amount\""),
         ("a,b\n1-0,1\n", "no line has the columns row, amount"),
@@ -109,6 +114,7 @@ fn no_row_vanishes() {
     assert_eq!(rows(table.replace('\n', "\r")), expected, "line ends of an old Mac");
     assert_eq!(rows(table.replace("2-0,", "row,amount,note\n2-0,")), expected, "headings on every page");
     assert_eq!(rows("ｒｏｗ,row,amount\n,１－０,１．００\n,2—0,￥2\n"), expected, "full-width forms");
+    assert_eq!(rows("row,amount\n1-0,1,\n2-0,2,\n"), expected, "a comma at the end of each row");
     let lost = "line 2 has a quotation mark without its end: the lines below it would be lost";
     let open = "row,amount,note\n1-0,1,\"x\n2-0,2,y\n3-0,3,z\n";
     assert_eq!(rows(open).unwrap_err(), lost);
@@ -151,6 +157,7 @@ fn another_unit_is_never_read_as_yuan() {
         ("行号,其中（千元）\n,金额\n1-0,0.2\n", 1),
         ("row,amount,单位:万\n1-0,0.2\n", 1),
         ("row,amount\n,万元\n1-0,0.2\n", 2),
+        ("row,amount\n,（万元）\n1-0,0.2\n", 2),
         ("row,amount\n1-0,0.2\n注：金额以万元计\n", 3),
     ] {
         let error = rows(file).expect_err(file);

@@ -1,6 +1,6 @@
 //! Checks a workbook's file before calamine reads it.
 
-use super::damaged;
+use super::{MAX_BYTES, OLE_MAGIC, damaged, unseen};
 use std::io::{self, Cursor, Read};
 use zip::ZipArchive;
 
@@ -18,11 +18,14 @@ const MAX_LIST_BYTES: u64 = 16 << 20;
 /// Returns true if the program that wrote the file has left its formulas to the spreadsheet. Their results are 0 then.
 pub(super) fn check(file: &[u8]) -> Result<bool, String> {
     let mut settings = String::new();
+    let mut ods = String::new();
     if let Ok(mut archive) = ZipArchive::new(Cursor::new(file)) {
         for number in 0..archive.len() {
             let mut part = archive.by_index(number).map_err(|_| damaged())?;
             let name = part.name().map_err(|_| damaged())?.to_lowercase();
+            let is_ods = ["content.xml", "styles.xml"].contains(&name.as_str());
             let limit = match &name {
+                _ if is_ods => MAX_BYTES as u64,
                 name if name.ends_with("workbook.xml") => MAX_LIST_BYTES,
                 name if name.ends_with("sharedstrings.xml") => MAX_SHARED_STRING_BYTES,
                 _ => MAX_PART_BYTES,
@@ -34,6 +37,8 @@ pub(super) fn check(file: &[u8]) -> Result<bool, String> {
             let mut bytes = (&mut part).take(size + 1);
             let read = if name.ends_with("workbook.xml") {
                 bytes.read_to_string(&mut settings).map(|read| read as u64)
+            } else if is_ods {
+                bytes.read_to_string(&mut ods).map(|read| read as u64)
             } else {
                 io::copy(&mut bytes, &mut io::sink())
             };
@@ -47,6 +52,7 @@ pub(super) fn check(file: &[u8]) -> Result<bool, String> {
             max_mib
         ));
     }
+    if file.starts_with(OLE_MAGIC) { unseen::check_xls(file) } else { unseen::check_ods(&ods) }?;
     Ok([r#"fullCalcOnLoad="1""#, r#"fullCalcOnLoad="true""#].iter().any(|flag| settings.contains(flag)))
 }
 

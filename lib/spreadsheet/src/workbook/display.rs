@@ -4,6 +4,8 @@ use super::{DATE_MARKER, NUMBER_MARKER};
 use crate::text::is_blank;
 use calamine::{Data, ExcelDateTime};
 
+/// The words in a number format that make its numbers something else than yuan.
+pub(super) const UNITS: [&str; 4] = ["万", "亿", "千元", "百元"];
 const MAX_PADDED_DIGITS: usize = 64;
 /// The serial number of the first day after the year 9999.
 const END_OF_DATES: f64 = 2_958_466.0;
@@ -32,7 +34,7 @@ impl NumberFormat {
         let has_literal_point = ["!.", "\\.", "\".\""].iter().any(|point| code.contains(point));
         let divides =
             has_literal_point || code.rsplit(['0', '#']).next().is_some_and(|end| end.starts_with(','));
-        match ["万", "亿", "千元", "百元"].into_iter().find(|unit| code.contains(unit)) {
+        match UNITS.into_iter().find(|unit| code.contains(unit)) {
             Some(unit) if !divides => NumberFormat::Unit(unit),
             _ => NumberFormat::Plain,
         }

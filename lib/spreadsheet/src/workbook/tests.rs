@@ -214,3 +214,20 @@ fn each_format_is_read_as_an_office_writes_it() {
         assert_eq!(rows, ["1-0 状态 100860 2026-10-03", "2-0 死亡 -50 2026-10-04"]);
     }
 }
+
+/// LibreOffice 7.4 has saved the samples, except `formula.xls`, which the library xlwt has written without a result.
+#[test]
+fn what_another_format_than_xlsx_does_not_show_is_refused() {
+    for (names, cause) in [
+        (&["zeros.xls", "zeros.ods", "unit.xls", "unit.ods"][..], "it has a number format"),
+        (&["merged.ods"], "it has merged cells"),
+        (&["formula.xls"], "A: the cell C2 has a formula without a result"),
+        (&["full.xls"], "a sheet fills all 65536 rows"),
+    ] {
+        for name in names {
+            let file = std::fs::read(format!("{}/samples/{name}", env!("CARGO_MANIFEST_DIR"))).expect(name);
+            let error = rows(&file).expect_err(name);
+            assert!(error.starts_with(cause), "{name}: {error}");
+        }
+    }
+}
