@@ -326,7 +326,21 @@ impl LedgerClient {
     }
 
     /// All that the ledger knows of a bill, at one moment.
+    ///
+    /// A lost bill may have come back in a file that has dropped the leading zeros of its number. That payment is the bill's.
     pub async fn bill(&self, bill: &str) -> Result<BillRecord, GatewayError> {
+        let mut record = self.bill_as_named(bill).await?;
+        let short = bill.trim_start_matches('0');
+        if record.may_be_lost && short != bill {
+            let entered =
+                self.bill_as_named(short).await?.payments.into_iter().filter(|payment| payment.bill == short);
+            record.payments.extend(entered.map(|payment| Payment { bill: bill.to_owned(), ..payment }));
+            record.may_be_lost = record.payments.is_empty();
+        }
+        Ok(record)
+    }
+
+    async fn bill_as_named(&self, bill: &str) -> Result<BillRecord, GatewayError> {
         let found = match self.reader().find_bill(&self.institution, bill).await {
             // The ledger does not know the institution, or has none with such a code.
             Err(client::Error::Absent { .. } | client::Error::Malformed { .. }) => {

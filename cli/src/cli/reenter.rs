@@ -83,9 +83,11 @@ pub async fn run(args: ReenterArgs) -> Result<Exit, CliError> {
         can_report && restore.as_ref().is_some_and(|restore| !restore.catching_up.contains(&province));
     // A hospital's first file must be whole. Later files may have single rows.
     let mut first_files = BTreeMap::new();
+    let mut was_withdrawn = false;
     for (institution, exported_at) in institutions.iter().filter(|_| restore.is_some()) {
         let Some(restore) = client.restore_for(institution).await?.value else { continue };
         check_age(&restore, *exported_at)?;
+        was_withdrawn |= restore.withdrawn_at.is_some();
         if restore.awaits_file {
             first_files.insert(institution.as_str(), FirstFile { restore, exported_at: *exported_at });
         }
@@ -111,6 +113,11 @@ pub async fn run(args: ReenterArgs) -> Result<Exit, CliError> {
         for institution in first_files.into_keys() {
             note_file(&client, institution).await?;
         }
+    }
+    if report.entered > 0 && was_withdrawn {
+        show::warning(tr!(
+            "a claim (3203) from before the report was withdrawn still has this aid in it: let the hospital revoke that claim, and claim again"
+        ));
     }
     match args.output {
         Output::Json => print_json(&report),
@@ -184,12 +191,16 @@ fn read_rows(file: impl TableInput, key: &PersonKey, no_family_aid: bool) -> Res
         *oldest = exported_at.min(*oldest);
     };
     let mut cancelled_without_aid = HashSet::new();
+    let mut has_settlements = false;
+    let mut has_decimals = false;
     while reader.advance_past_totals("setl_id")? {
         if reader.cell("acct_mulaid_pay")?.trim().is_empty() {
             let why = tr!("it is empty; export the row again, with 0 if it has no aid");
             return Err(tr!("line {line}, column {column:?}: {why}", reader.line(), "acct_mulaid_pay", why));
         }
+        has_settlements |= !reader.cell("setl_id")?.is_empty();
         if family_aid::aid_of_ledger(&reader)? != 0 {
+            has_decimals |= reader.cell("acct_mulaid_pay")?.contains(['.', '．']);
             let expected = tr!("time such as 2026-10-03 09:15:00");
             let (day, time) = reader.read("setl_time", &expected, parse_time)?;
             let exported_at = reader.read("exported_at", &expected, backup::parse_time)?;
@@ -204,6 +215,16 @@ fn read_rows(file: impl TableInput, key: &PersonKey, no_family_aid: bool) -> Res
     if institutions.is_empty() {
         return Err(tr!(
             "it names no hospital; one without aid sends a row with fixmedins_code, exported_at, and amounts of 0"
+        ));
+    }
+    if rows.is_empty() && has_settlements {
+        return Err(tr!(
+            "none of its settlements has aid, as in the platform's own rows; export those of the till. A hospital without aid sends one row with amounts of 0, and no setl_id"
+        ));
+    }
+    if !rows.is_empty() && !has_decimals {
+        return Err(tr!(
+            "all its aid is in whole numbers, which may be fen; write it in yuan with two decimals, as 150.00, and in a workbook as text"
         ));
     }
     for row in rows.iter_mut().filter(|row| row.cancels.is_none() && !row.is_void) {
@@ -419,6 +440,15 @@ fn print(report: &Report, rows_with_aid: usize, catching_up: Option<&str>, is_dr
         let Difference { institution, setl_id, ledger, reason, paid_as, hold, .. } = difference;
         let reason = reason.map(|reason| format!(" ({})", reason.as_str_name())).unwrap_or_default();
         show::line(format!("{institution} {setl_id}: {}{reason}", duty(difference, is_dry_run)));
+        if difference.doubt == Some(Doubt::RowsDiffer) && *ledger > 0 {
+            let [till, ledger] = [difference.till, *ledger].map(|fen| yuan::text(i128::from(fen)));
+            let text = tr!(
+                "the till has {till} yuan, and the ledger pays {ledger}; if the till is right, the area of treatment recovers or pays the difference",
+                till,
+                ledger
+            );
+            show::line(format!("  {text}"));
+        }
         if let Some((code, number)) = paid_as {
             let amount = yuan::text(i128::from(*ledger));
             let text = tr!(
@@ -479,6 +509,16 @@ mod tests {
         let rows: Vec<_> =
             rows.iter().map(|row| (&*row.setl_id, row.cancels.as_deref(), row.is_void)).collect();
         assert_eq!(rows, [("S0", None, true), ("S1", None, false), ("C1", Some("S1"), false)]);
+    }
+
+    #[test]
+    fn a_file_in_fen_or_from_the_platform_is_refused() {
+        let with_aid = |setl_id, aid| {
+            read(&format!("H1,{setl_id},,1,M,N,01,TEST-ID-1,{aid},390,11,410100,2026-10-03\n"))
+        };
+        assert!(with_aid("S1", "450").expect_err("it may be 4.50").contains("may be fen"));
+        assert!(with_aid("S1", "0.00").expect_err("the till may have aid").contains("platform's own rows"));
+        assert!(with_aid("S1", "450.00").is_ok() && with_aid("", "0").is_ok());
     }
 
     #[test]

@@ -238,8 +238,9 @@ fn write_rows(file: &Path, number: usize, rows: &[&str], today: &str) {
         };
         let patient = format!("N{number}{},01,TEST-ID-{card}", value("psn=", ""));
         let times = format!("{} 23:59:59,{}", value("day=", today), value("exported=", "2098-01-05 08:00"));
+        let aid = words[1].parse::<i64>().map_or(words[1].to_owned(), |yuan| format!("{yuan}.00"));
         let rest = format!("390,11,{ZHENGZHOU},{times},{}", value("family=", "0"));
-        lines.push(format!("{},{ids},{patient},{},{rest}", value("at=", HOSPITAL), words[1]));
+        lines.push(format!("{},{ids},{patient},{aid},{rest}", value("at=", HOSPITAL)));
     }
     if rows[0].contains("family=unknown") {
         lines.iter_mut().for_each(|line| line.truncate(line.rfind(',').expect("a last column")));
@@ -442,6 +443,24 @@ async fn nothing_is_entered_from_a_file_that_a_kept_bill_contradicts() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_lost_bill_that_was_entered_without_its_leading_zeros_is_found_under_its_number() {
+    let (dir, old) = start_single_node().await;
+    let (new, _, relation) = restored(dir.path(), old).await;
+    let file = dir.path().join("tills.csv");
+    note_first_file(&new).await;
+    for (row, entered, used) in [
+        ("77 50 message=B", "1", "250.00"),
+        ("0077 50 message=B", "0", "250.00"),
+        ("X -50 of=0077", "1", "200.00"),
+    ] {
+        write_rows(&file, 0, &[row], &today(&new));
+        assert_eq!(reenter(&new, &file, &["-o", "json"]).await.json(0)["entered"], entered, "{row}");
+        assert_eq!(new.national().relation(&relation).await.expect("the relation").value.used, used, "{row}");
+    }
+    new.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_file_from_before_the_restore_is_refused_and_an_early_report_is_withdrawn() {
     let (dir, old) = start_single_node().await;
     let (new, _, relation) = restored(dir.path(), old).await;
@@ -451,7 +470,7 @@ async fn a_file_from_before_the_restore_is_refused_and_an_early_report_is_withdr
     assert_eq!(new.national().relation(&relation).await.expect("the relation").value.used, "200.00");
 
     let report = ["send", "report-caught-up", "--province", "41", "--caller", "province:41"];
-    write_rows(&file, 0, &["Z 0"], &today(&new));
+    write_rows(&file, 0, &[" 0"], &today(&new));
     reenter(&new, &file, &[]).await.failed(8, "it lacks the settlement A0");
     write_rows(&file, 0, &["A 200"], &today(&new));
     reenter(&new, &file, &[]).await.done("rows with aid: 1");
@@ -466,7 +485,9 @@ async fn a_file_from_before_the_restore_is_refused_and_an_early_report_is_withdr
     write_rows(&file, 0, &[&format!("B 50 exported={}", &in_beijing[..19])], &today(&new));
     reenter(&new, &file, &[]).await.failed(8, "or the withdrawn report");
     write_rows(&file, 0, &["A 200", "B 50", "C 301"], &today(&new));
-    assert_eq!(reenter(&new, &file, &["-o", "json"]).await.json(8)["entered"], "1");
+    let entered = reenter(&new, &file, &["-o", "json"]).await;
+    assert!(entered.err.contains("revoke that claim"), "{}", entered.err);
+    assert_eq!(entered.json(8)["entered"], "1");
     write_rows(&file, 0, &["B 50 valid=0"], &today(&new));
     assert_eq!(reenter(&new, &file, &["-o", "json"]).await.json(8)["differences"][0]["doubt"], "paid_since");
     let restore = new.gongji(["query", "restore", "--institution", HOSPITAL, "-o", "json"]).await.json(0);

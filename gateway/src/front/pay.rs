@@ -333,7 +333,18 @@ pub(super) fn show_aid(
                 0 => 1,
                 sign => sign,
             };
-            with_aid(info, sign * aid, exchange.quirks())
+            // After a restore, a wrong file may have entered more. The till would collect the excess from the patient.
+            let share = CASH_FIELDS.iter().find_map(|name| info.fen(name).ok().filter(|cash| *cash != 0));
+            let shown = share.map_or(aid, |share| aid.min(share.abs()));
+            if shown < aid {
+                report(
+                    Incident::AidAstray,
+                    exchange.request,
+                    "the ledger has more aid than the platform's share",
+                    None,
+                );
+            }
+            with_aid(info, sign * shown, exchange.quirks())
         }
         None => Err(GatewayError::invalid_field("setlinfo", "不能为空")),
     };

@@ -28,7 +28,9 @@ pub async fn omitted_bill(
     let has_kept_payments = lost_after > SystemTime::UNIX_EPOCH + CLOCK_MARGIN;
     let from = if has_kept_payments { lost_after - CLOCK_MARGIN / 2 } else { restored_at };
     let until = (exported_at.min(clock::now()) - CLOCK_MARGIN / 2).max(lost_after);
-    let in_file: BTreeSet<String> = rows.iter().map(|row| ids::bill(&row.setl_id)).collect();
+    // An earlier file may have dropped them.
+    let without_zeros = |bill: &str| bill.trim_start_matches('0').to_owned();
+    let in_file: BTreeSet<String> = rows.iter().map(|row| without_zeros(&ids::bill(&row.setl_id))).collect();
     let days = std::iter::successors(Some(from), |time| Some(*time + DAY)).take_while(|time| *time < until);
     for day in BTreeSet::from_iter(days.chain([from.max(until)]).map(clock::date)) {
         let kept = match client.reconcile(Payee::Institution(institution.to_owned()), day).await {
@@ -36,7 +38,10 @@ pub async fn omitted_bill(
             Err(client::Error::Malformed { field, .. }) if field == "day" => continue,
             read => read?.value.rows,
         };
-        for row in kept.into_iter().filter(|row| row.refund.is_empty() && !in_file.contains(&row.bill)) {
+        for row in kept
+            .into_iter()
+            .filter(|row| row.refund.is_empty() && !in_file.contains(&without_zeros(&row.bill)))
+        {
             let at = row.at.and_then(|at| SystemTime::try_from(at).ok());
             if at.is_some_and(|at| (from..=until).contains(&at)) {
                 let payment = client.payment(&row.payment).await?.value;

@@ -2,7 +2,8 @@
 
 use super::books::{Hospital, Row, groups};
 use super::hospital::{HOSPITAL, gateway_for};
-use super::national::day;
+use super::national::{day, fen};
+use super::pass_through::incidents;
 use client::Caller;
 use gateway::PersonKey;
 use gateway::reentry::{Hold, TillRow, reenter};
@@ -203,5 +204,21 @@ fn other_days_have_no_warning() {
         for ago in [3, -1] {
             assert_eq!(hospital.compare("3201", &empty_day(ago)).await, (true, false), "{ago}");
         }
+    });
+}
+
+#[test]
+fn a_till_is_shown_no_more_aid_than_the_share_that_it_cancels() {
+    run(async |seed| {
+        let mut hospital = Hospital::open(seed).await;
+        let backup = hospital.save_backup();
+        let paid = hospital.settle(PATIENT, "390", "11").await;
+        let wrong = TillRow { aid: "90.00".parse().expect("an amount"), ..hospital.till_row(&paid, None) };
+        hospital.restore(&backup).await;
+        assert_eq!(reenter(&hospital.client, vec![wrong], None, false).await.expect("an answer").entered, 1);
+
+        let cancelled = hospital.cancel(&paid).await;
+        assert_eq!((cancelled.aid(), fen(&cancelled.0["psn_cash_pay"])), (-900, 0));
+        assert_eq!(incidents(&hospital.gateway, "aid_astray"), 1);
     });
 }
