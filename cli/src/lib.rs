@@ -21,6 +21,7 @@ mod demo;
 mod golden;
 mod log_filter;
 mod person_key;
+mod platform;
 mod progress;
 #[cfg(test)]
 mod published_names;

@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 /// The messages that `query`, `verify`, `reconcile` and `feed` print field by field.
 const RECORDS: &str = "Person Balances Relation Payment Grant Institution Policy PolicyVersion Province Area TariffVersion Calendar \
     Offer Application Booking Hold RefundRecord Case Period Fund Obligation ClearingLine ProvincePosition Result Decision ReconcileRow \
-    FeedEvent Spendable AidPart Restore PersonKeys";
+    FeedEvent Spendable AidPart Restore PersonKeys BillRecord";
 /// The parts of the catalogue whose texts stand in no source of the workspace, or not in one piece.
 const FOREIGN_PARTS: [&str; 6] = ["clap", "system", "time", "voters", "issue", "values"];
 /// Programs whose names begin a command. A command stays as it is.
@@ -312,7 +312,9 @@ fn one_thing_has_one_word() {
     let sources =
         sources_of_crates(|manifest| uses_language(manifest) && !manifest.contains("name = \"gateway\""));
     texts.extend(sources.iter().map(|text| match text.split_once("pub const ALIASES") {
-        Some((before, rest)) => format!("{before}{}", rest.split_once("\n];").expect("their end").1),
+        Some((before, rest)) => {
+            format!("{before}{}", rest.split_once("pub const DETAILS").expect("their end").1)
+        }
         None => text.clone(),
     }));
     let terms = terms(list);

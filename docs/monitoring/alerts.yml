@@ -194,6 +194,12 @@ groups:
         annotations:
           summary: "The daily export of {{ $labels.office }} has not arrived, so the ledger misses its deaths and moves"
           next: "See the exit code of its gongji load persons --update, and the age of the file: docs/load.md"
+      - alert: GongjiInstitutionUnknown
+        expr: sum by (province) (increase(gongji_unknown_institutions_total[1h])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Patients with donors pay cash at an institution of province {{ $labels.province }} that the ledger lacks"
+          next: "The node's log names the code. Load the province's institutions: docs/institutions.md"
       - alert: GongjiCatchingUp
         expr: >-
           max by (province) (gongji_catching_up{scope="national"} or (gongji_catching_up and on (province) gongji_node_info)) > 0

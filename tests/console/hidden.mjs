@@ -8,11 +8,13 @@ export const HIDDEN_PATHS = {
     '/v1/persons/{person}/balances /v1/applications/{application} /v1/areas/{area}/bookings/{reference}',
   'Only the policy of the pilot has offers. A relation says how many wait.': '/v1/offers/{offer}',
   'They are settings of the scheme, for `gongji query`. The pages show their effect as reasons.': `/v1/institutions/{institution}
+    /v1/provinces/{province}/institutions
     /v1/provinces/{province} /v1/areas/{area} /v1/areas/{area}/tariffs/{premium}/{year} /v1/calendars/{year}`,
   'They are whole books, which commands write into files and compare.': `/v1/institutions/{institution}/days/{day}
     /v1/areas/{area}/days/{day} /v1/months/{month}/movements /v1/statistics/{until} /v1/areas/{area}/accounts
     /v1/provinces/{province}/accounts /v1/provinces/{province}/book-accounts`,
   'They serve gateways, loads and operators.': '/v1/person-keys /v1/restore',
+  'A platform asks it. The pages find the payments of a bill by its number.': '/v1/bills/{issuer}/{bill}',
   'Supervisors read it at the desk.': '/v1/months/{month}/aid',
   'Auditors ask for senders with `gongji query decisions`.': '/v1/decisions /v1/decisions/{decision}',
 };

@@ -264,3 +264,13 @@ tests:
             exp_annotations:
               summary: "A backup service has had no successful run for ten minutes, so a restore may lose payments"
               next: "gongji status says whose it is. On its host: journalctl -u gongji-backup"
+  - name: an institution that the ledger lacks
+    interval: 1m
+    input_series:
+      - { series: 'gongji_unknown_institutions_total{instance="a",province="41"}', values: '0x9 1x80' }
+      - { series: 'gongji_unknown_institutions_total{instance="a",province="32"}', values: '0x90' }
+    promql_expr_test:
+      - expr: count by (province) (ALERTS{alertname="GongjiInstitutionUnknown",alertstate="firing"})
+        eval_time: 12m
+        exp_samples: [{ labels: '{province="41"}', value: 1 }]
+      - { expr: 'ALERTS{alertname="GongjiInstitutionUnknown"}', eval_time: 80m, exp_samples: [] }

@@ -19,7 +19,7 @@ fn groups() -> [(String, &'static str); 6] {
     [
         (tr!("To try it out:"), "demo bench"),
         (tr!("For hospitals, pharmacies and agencies:"), "send submit query reconcile"),
-        (tr!("For those who connect a province:"), "person load accounts feed gateway desk"),
+        (tr!("For those who connect a province:"), "person load accounts feed platform gateway desk"),
         (tr!("For finance staff and the national agency:"), "statement statistics scheme"),
         (
             tr!("For operators:"),

@@ -1,4 +1,4 @@
-//! `gongji load`: brings the persons, balances and bindings of a province's book into the ledger. The crate `load` does
+//! `gongji load`: brings the persons, balances, bindings and institutions of a province's book into the ledger. The crate `load` does
 //! the work.
 
 mod conflicts;
@@ -11,7 +11,7 @@ use crate::progress::RowProgress;
 use crate::remote::scope::ScopeArgs;
 use client::trust::Purpose;
 use comfy_table::Cell;
-use load::{Agency, BalanceRow, BindingRow, Book, CheckedFile, PersonRow};
+use load::{Agency, BalanceRow, BindingRow, Book, CheckedFile, InstitutionRow, PersonRow};
 use load::{LoadOptions, LoadReport, LoadRow, LoadTally, Observer, PassProgress, ReadRow, RowSum};
 use operator::connect::{Nodes, connect};
 use operator::show::{self, Output};
@@ -56,6 +56,12 @@ pub enum LoadCommand {
         #[arg(long, value_name = "YUAN", value_parser = amount, allow_negative_numbers = true)]
         sum: Option<i128>,
     },
+    /// Registers a province's hospitals and pharmacies, and keeps them current from a daily export
+    #[command(after_help = INSTITUTIONS_HELP)]
+    Institutions {
+        #[command(flatten)]
+        args: LoadArgs,
+    },
     /// Decides the conflicts and disputed deaths that an update has listed, as the national agency
     Conflicts(conflicts::ConflictsArgs),
 }
@@ -90,6 +96,14 @@ The file has these columns, in any order, with these names or the usual Chinese 
   since               the day on which the relation began
   quota               the unused quota in yuan, if there is one
   freeze              the reference of the quota's freeze, if your book has frozen it already
+
+If anything goes wrong, run the same command again. The exit code is 3 if rows were rejected.";
+
+const INSTITUTIONS_HELP: &str = "\
+The file has these columns, in any order, with these names or the usual Chinese ones. docs/institutions.md has them all.
+  institution  the national code: H or P, and eleven digits
+  area         the pooling area, or a district of it, by its six digits
+  status       normal, or stopped if it takes no more payments; without this column, new ones are normal
 
 If anything goes wrong, run the same command again. The exit code is 3 if rows were rejected.";
 
@@ -155,6 +169,7 @@ pub async fn run(command: LoadCommand) -> Result<Exit, CliError> {
         LoadCommand::Persons { args, ids_out, .. } => {
             load::<PersonRow>(&args, Options { ids_out, ..Options::default() }).await
         }
+        LoadCommand::Institutions { args } => load::<InstitutionRow>(&args, Options::default()).await,
         LoadCommand::Conflicts(args) => conflicts::run(&args).await,
         LoadCommand::Balances { args, sum, allow_credited } => {
             load::<BalanceRow>(&args, Options { sum, allow_credited, ..Options::default() }).await

@@ -42,7 +42,7 @@ pub mod upgrade;
 pub(crate) use executor::{block_on, interrupted};
 
 use crate::cli_error::Exit;
-use crate::{bench, demo, scheme};
+use crate::{bench, demo, platform, scheme};
 use clap::{CommandFactory, Parser, Subcommand};
 use clap_complete::Shell;
 use i18n::{self, Language};
@@ -119,6 +119,9 @@ enum Command {
     /// Gathers the facts about an incident
     #[command(subcommand)]
     Debug(debug::DebugCommand),
+    /// Checks that a province's platform sends its bills right
+    #[command(subcommand)]
+    Platform(platform::PlatformCommand),
     /// Speaks the national platform's interface with hospitals and pharmacies, or plays the platform for
     /// vendors
     Gateway(gateway::GatewayArgs),
@@ -136,7 +139,7 @@ enum Command {
     Send(send::SendArgs),
     /// Submits transactions: one JSON object per line
     Submit(submit::SubmitArgs),
-    /// Loads the persons, balances and bindings of a province's book, from csv or a workbook
+    /// Loads the persons, balances, bindings and institutions of a province's book, from csv or a workbook
     #[command(subcommand)]
     Load(load::LoadCommand),
     /// Makes the pseudonymisation key, and turns identity numbers into ids
@@ -197,6 +200,7 @@ pub fn run() -> anyhow::Result<Exit> {
         Command::Audit(args) => audit::run(args),
         Command::Trail(args) => Ok(trail::run(&args)?),
         Command::Debug(command) => block_on(debug::run(command)),
+        Command::Platform(command) => block_on(platform::run(command)),
         Command::Gateway(args) => block_on(gateway::run(args)),
         Command::Desk(args) => block_on(desk::run(args)),
         Command::Backup(command) => backup::run(command),

@@ -94,6 +94,19 @@ enum What {
         /// The institution's own reference for the payment, or the number of the bill
         reference: String,
     },
+    /// What happened to a bill: its revision, its aid, and the payments behind it
+    Bill {
+        /// The institution's code, or for a premium the two digits of the province
+        issuer: String,
+        /// The number of the bill
+        bill: String,
+    },
+    /// The designated institutions of a province
+    Institutions {
+        /// The province: 32
+        #[arg(value_parser = scope::province)]
+        province: String,
+    },
     /// The payments of a person, the newest first
     History {
         /// The person's UUID
@@ -197,6 +210,9 @@ enum What {
         /// A member of staff whom an agency's program has named as sender or approver
         #[arg(long, group = "sender")]
         staff: Option<String>,
+        /// Only those that were refused
+        #[arg(long)]
+        refused: bool,
         /// The most rows
         #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..))]
         rows: u32,
@@ -340,11 +356,12 @@ impl QueryRunner {
             }
             What::Overview(args) => overview::ask(self, args).await?,
             What::Relations { person, side } => overview::relations(self, &person, side).await?,
-            What::Decisions { name, serial, staff, rows } => {
+            What::Decisions { name, serial, staff, refused, rows } => {
                 let request = v1::ListDecisionsRequest {
                     name: name.unwrap_or_default(),
                     serial: serial.unwrap_or_default(),
                     staff: staff.unwrap_or_default(),
+                    refused,
                     consistency,
                     ..Default::default()
                 };
@@ -355,6 +372,12 @@ impl QueryRunner {
             What::Tariff { area, premium, year } => self.tariff(area, premium, year).await?,
             What::Receipt { request_id, caller } => self.receipt(request_id, caller).await?,
             What::Payments { institution, reference } => self.payments(institution, reference).await?,
+            What::Bill { issuer, bill } => self.bill(issuer, &bill).await?,
+            What::Institutions { province } => {
+                let request = v1::ListInstitutionsRequest { province, ..Default::default() };
+                pages!(self.list_institutions(request) -> "institutions")
+                    .with_table("institutions", &["institution", "kind", "area", "wallet_open", "successor"])
+            }
             What::Positions { month } => self.positions(month).await?,
             What::History { person, side } => self.history(&person, side).await?,
             What::Calendar { year } => {
@@ -475,6 +498,16 @@ impl QueryRunner {
         Ok(QueryResult { response, text: text + "\n" })
     }
 
+    async fn bill(&mut self, issuer: String, own_number: &str) -> Result<QueryResult, CliError> {
+        let bill = gateway::bill_in_ledger(own_number);
+        let response =
+            ask!(self.get_bill(v1::GetBillRequest { issuer, bill, consistency: self.consistency }));
+        let mut bill = response["bill"].clone();
+        let payments: Vec<Value> = rows(&bill["payments"].take()).iter().map(payment::row).collect();
+        let text = format!("{}\n\n{}", show::record(&bill), payments_table(&payments, &PAYMENT));
+        Ok(QueryResult { response, text })
+    }
+
     /// The newest decisions of a sender. A gateway has millions, so not all pages are read.
     async fn decisions(
         &mut self,
@@ -483,7 +516,8 @@ impl QueryRunner {
     ) -> Result<QueryResult, CliError> {
         let mut listing = Listing { header: Value::Null, records: Vec::new() };
         loop {
-            request.page_size = limit - listing.records.len() as u32;
+            request.page_size =
+                if request.refused { PAGE_ROWS } else { limit - listing.records.len() as u32 };
             let mut page = ask!(self.list_decisions(request.clone()));
             listing.header = page["header"].take();
             listing.records.extend_from_slice(rows(&page["decisions"]));
@@ -492,9 +526,10 @@ impl QueryRunner {
                 break;
             }
         }
-        if !request.page_token.is_empty() {
+        if !request.page_token.is_empty() || listing.records.len() > limit as usize {
+            listing.records.truncate(limit as usize);
             show::warning(tr!("there are older rows: raise --rows"));
-        } else if listing.records.is_empty() {
+        } else if listing.records.is_empty() && !request.refused {
             show::warning(tr!(
                 "a name, a serial number or a login must be given whole, and an agency finds only its own senders"
             ));
@@ -502,14 +537,19 @@ impl QueryRunner {
         let with_sender = |decision: &Value| {
             let fields = [decision, &decision["sender"]].into_iter().filter_map(Value::as_object).flatten();
             let mut row = Value::Object(fields.map(|(name, value)| (name.clone(), value.clone())).collect());
+            row["bill"] = decision["transaction"]["revise_bill"]["bill"].clone();
             if let Some(verb) = decision["verb"].as_str().and_then(i18n::chinese) {
                 row["verb"] = verb.into();
             }
             row
         };
         let flat: Vec<Value> = listing.records.iter().map(with_sender).collect();
-        let text =
-            table(&flat, &["decision", "at", "name", "serial", "staff", "approver", "verb", "outcome"]);
+        let text = match request.refused {
+            true => table(&flat, &["decision", "at", "name", "verb", "bill", "outcome", "reason"]),
+            false => {
+                table(&flat, &["decision", "at", "name", "serial", "staff", "approver", "verb", "outcome"])
+            }
+        };
         Ok(listing.with_text("decisions", text))
     }
 

@@ -24,11 +24,15 @@ fn validity() -> Range<SystemTime> {
 }
 
 impl LocalAuthority {
-    /// Creates an authority in the subfolder `authority`.
-    pub fn create(parent: &Path) -> Result<LocalAuthority, CliError> {
+    /// Opens the authority in the subfolder `authority`, or creates it.
+    pub fn open(parent: &Path) -> Result<LocalAuthority, CliError> {
         let folder = parent.join("authority");
-        let authority = Authority::create(&folder, "demo", validity()).map_err(from_issue)?;
-        Ok(LocalAuthority { authority, ca_file: folder.join("ca.crt") })
+        let ca_file = folder.join("ca.crt");
+        let authority = match ca_file.exists() {
+            true => Authority::open(&folder),
+            false => Authority::create(&folder, "demo", validity()),
+        };
+        Ok(LocalAuthority { authority: authority.map_err(from_issue)?, ca_file })
     }
 
     /// Writes `FILE.key`, `FILE.crt` and `ca.crt` into a folder. `hosts` are the addresses of a server.

@@ -6,7 +6,7 @@
 //! The demo tells a family's `story`, kills the leader under `load`, runs its `checks`, and does a month's `clearing`.
 //! Then it stays up for visitors of its `page`.
 
-mod authority;
+pub mod authority;
 mod book;
 mod checks;
 mod clearing;
@@ -16,7 +16,7 @@ mod hospital;
 mod invitation;
 mod jiangsu;
 mod load;
-mod local;
+pub mod local;
 mod month;
 mod narrator;
 mod office;

@@ -77,7 +77,7 @@ impl Office {
         let office = staff.desk.name.trim_start_matches("desk/");
         let folder = cluster.settings.folder.join(format!("desk-{office}"));
         let (listener, address) = local::listen().await?;
-        let authority = LocalAuthority::create(&folder)?;
+        let authority = LocalAuthority::open(&folder)?;
         let issue = |file: &str, name: &str| {
             let name: Name = name.parse().expect("a well-formed name");
             authority.issue(&folder, file, &[name], &[address.ip().to_string()])

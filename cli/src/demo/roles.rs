@@ -48,7 +48,7 @@ const ALL: [Role; 10] = [
 /// Creates nodes without starting them, and issues all certificates of the ledger.
 pub fn create_cluster(settings: Settings) -> Result<Cluster, CliError> {
     let certs = settings.folder.join("certs");
-    let authority = LocalAuthority::create(&settings.folder)?;
+    let authority = LocalAuthority::open(&settings.folder)?;
     // This one may do everything: it is for the load, and for visitors' own programs.
     let operator = Name::Operator { province: None, person: None };
     let provinces = ledger::Province::ALL.into_iter().map(Name::Province);

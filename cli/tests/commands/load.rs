@@ -2,6 +2,7 @@
 
 mod again;
 mod former;
+mod institutions;
 mod insured_twice;
 mod key;
 mod update;

@@ -105,6 +105,20 @@ impl Client {
         Ok(ask!(self.find_payment(request) -> payments))
     }
 
+    /// What happened to a bill. The issuer is an institution's code, or for a premium the two digits of the province.
+    pub async fn bill(
+        &self,
+        issuer: impl Into<String>,
+        bill: impl Into<String>,
+    ) -> Result<Read<pb::BillRecord>, Error> {
+        let request = pb::GetBillRequest {
+            issuer: issuer.into(),
+            bill: bill.into(),
+            consistency: self.consistency.into(),
+        };
+        ask!(self.get_bill(request) -> bill).found("bill")
+    }
+
     /// True if a bill of an institution has revisions.
     pub async fn is_revised(
         &self,

@@ -152,7 +152,10 @@ impl CheckedFile {
         let row = R::read(rows)?;
         if let Ok(index) = self.duplicates.binary_search_by_key(&rows.line(), |duplicate| duplicate.line) {
             let first_line = self.duplicates[index].first_line;
-            return Err(tr!("twice in the file: line {} has the same person or pair", first_line));
+            return Err(tr!(
+                "twice in the file: line {} has the same person, pair or institution",
+                first_line
+            ));
         }
         Ok(row)
     }

@@ -1,4 +1,4 @@
-//! Loads the persons, balances and bindings of a province's book into the ledger, from a csv file or a workbook.
+//! Loads the persons, balances, bindings and institutions of a province's book into the ledger, from a csv file or a workbook.
 //!
 //! ```no_run
 //! use load::{Agency, Book, CheckedFile, LoadOptions, PersonRow, ReadRow, Silent};
@@ -35,6 +35,7 @@ mod bindings;
 pub mod book;
 mod check;
 mod documents;
+mod institutions;
 pub mod list;
 mod observer;
 mod output;
@@ -53,6 +54,7 @@ pub use bindings::BindingRow;
 pub use book::Book;
 pub use check::CheckedFile;
 pub use documents::{DocumentReader, Rounding};
+pub use institutions::InstitutionRow;
 pub use observer::{Observer, PassProgress, Silent};
 pub use output::write_ids;
 pub use persons::PersonRow;

@@ -68,6 +68,14 @@ impl ServerCertificate {
         })
     }
 
+    /// Also offers HTTP/2, which gRPC needs.
+    pub fn with_http2(mut self) -> ServerCertificate {
+        for config in [&mut self.usual, &mut self.fallback] {
+            Arc::make_mut(config).alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
+        }
+        self
+    }
+
     /// Makes the handshake of a new connection.
     pub async fn accept<S: AsyncRead + AsyncWrite + Unpin>(&self, stream: S) -> io::Result<TlsStream<S>> {
         let start = LazyConfigAcceptor::new(Default::default(), stream).await?;

@@ -4,7 +4,7 @@
 //! and refunds behind that. [`reconcile`] lists a day's payments at an institution, [`statistics`]
 //! makes the published report. [`relations`], [`history`] and [`sources`] are about one person. [`accounts`]
 //! lists those of an area, [`book`] says what a province's own book must show, and [`feed`] whom an event
-//! concerns. [`catch_up`] says what a restored ledger may still lack.
+//! concerns. [`bill`] says what became of a bill, and [`catch_up`] what a restored ledger may still lack.
 //!
 //! Long lists come in pages, so that a query does not keep the state locked for long. The caller
 //! passes the end of one page to get the next:
@@ -30,6 +30,7 @@
 //! ```
 
 pub mod accounts;
+pub mod bill;
 pub mod book;
 pub mod catch_up;
 pub mod clearing;

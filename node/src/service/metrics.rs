@@ -194,6 +194,13 @@ fn add_work(metrics: &mut Metrics, shared: &Shared) {
         help,
         ConstCounter::new(shared.counters.stale_donor_checks.lock().total),
     );
+    // A series begins at zero, so that its first increase is seen.
+    let unknown = ledger::Province::ALL.map(|code| {
+        let counted = shared.counters.unknown_institutions.lock();
+        (code.to_string(), counted.get(&code).map_or(0, |count| count.total))
+    });
+    let help = "Dry runs that were refused because the institution is not registered";
+    metrics.counters("unknown_institutions", help, "province", unknown.to_vec());
 
     // Entries that are applied again after a crash were counted before it.
     let total = shared.state.decisions();

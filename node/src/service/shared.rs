@@ -24,6 +24,7 @@ use proto::status;
 use proto::v1::{self as pb, Reason};
 use state::miss::{Attempt, retry};
 use state::{Decisions, JournalPage, Reader, State};
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -81,6 +82,8 @@ pub(crate) struct Counters {
     pub last_leader_contact_ms: AtomicU64,
     /// Counts the answers "no donors" that this node has given without a leader.
     pub stale_donor_checks: Mutex<LogThrottle>,
+    /// Counts the dry runs at institutions that are not registered, by their province's code.
+    pub unknown_institutions: Mutex<BTreeMap<u8, LogThrottle>>,
     /// The number of open watches, feeds and reads of the log.
     pub journal_readers: AtomicU64,
     /// The payments of the last two minutes, as far as somebody has asked.

@@ -87,7 +87,10 @@ const PERMISSIONS: &[(&str, NamePredicate)] = &[
     ("/gongji.v1.Query/CheckDonors", |name| MAY_READ_OR_GATEWAY(name) && !IS_READER(name)),
     ("/gongji.v1.Query/FindEnrolled", IS_AGENCY_OR_STAFF),
     ("/gongji.v1.Query/FindPayment", MAY_READ_OR_GATEWAY),
+    ("/gongji.v1.Query/GetBill", MAY_READ_OR_GATEWAY),
     ("/gongji.v1.Query/GetInstitution", MAY_READ_OR_GATEWAY),
+    ("/gongji.v1.Query/ListInstitutions", MAY_READ_OR_GATEWAY),
+    ("/gongji.v1.Query/ListDecisions", MAY_READ_OR_GATEWAY),
     ("/gongji.v1.Query/GetPayment", MAY_READ_OR_GATEWAY),
     ("/gongji.v1.Query/GetPolicy", MAY_READ_OR_GATEWAY),
     ("/gongji.v1.Query/GetPersonKeys", MAY_READ_OR_GATEWAY),
@@ -391,6 +394,11 @@ impl Identity {
     /// True for the platform or the gateway of a province.
     pub(crate) fn is_gateway_of(&self, province: ledger::Province) -> bool {
         self.has_name(|name| *name == Name::Job(Job::Gateway(province.code())))
+    }
+
+    /// True for the platform or the gateway with this name, such as `gateway/41`.
+    pub(crate) fn is_gateway_named(&self, name: &str) -> bool {
+        self.names().unwrap_or_default().iter().any(|own| IS_GATEWAY(own) && own.to_string() == name)
     }
 
     /// True if a message may name the members of staff for whom it is sent.

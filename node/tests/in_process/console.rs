@@ -201,7 +201,7 @@ fn labelled(line: &str) -> String {
 }
 
 /// Asks a node with certificates, as a browser without one.
-async fn get_secure(nation: &Nation, node: &Node, path: &str, headers: &str) -> HttpResponse {
+pub async fn get_secure(nation: &Nation, node: &Node, path: &str, headers: &str) -> HttpResponse {
     let stream = connect(nation, node.console_address(), &TLS13, None).await;
     send(stream.expect("no certificate is needed"), path, headers).await
 }

@@ -3,6 +3,7 @@
 mod accounts;
 mod app;
 mod batch_results;
+mod bills;
 mod cold_reads;
 mod console;
 mod corrections;

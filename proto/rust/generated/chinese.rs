@@ -409,6 +409,7 @@
 ("ended_at_counter", "代办解除的经办机构"),
 ("finished_at", "结束时间"),
 ("spent_this_month", "本月已用"),
+("payments", "付款记录"),
 ("at", "时间"),
 ("usage", "用途"),
 ("cash_refunded", "现金已退"),

@@ -8458,6 +8458,75 @@ impl ::prost::Name for FindPaymentResponse {
         "/gongji.v1.FindPaymentResponse".into()
     }
 }
+/// The request for a bill.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct GetBillRequest {
+    /// The institution's code, or for a premium the two digits of the province.
+    #[prost(string, tag = "1")]
+    pub issuer: ::prost::alloc::string::String,
+    /// The number of the bill.
+    #[prost(string, tag = "2")]
+    pub bill: ::prost::alloc::string::String,
+    /// The consistency of the answer.
+    #[prost(message, optional, tag = "3")]
+    pub consistency: ::core::option::Option<Consistency>,
+}
+impl ::prost::Name for GetBillRequest {
+    const NAME: &'static str = "GetBillRequest";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.GetBillRequest".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.GetBillRequest".into()
+    }
+}
+/// A bill.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct GetBillResponse {
+    /// The origin of the answer.
+    #[prost(message, optional, tag = "1")]
+    pub header: ::core::option::Option<ReplyHeader>,
+    /// The bill.
+    #[prost(message, optional, tag = "2")]
+    pub bill: ::core::option::Option<BillRecord>,
+}
+impl ::prost::Name for GetBillResponse {
+    const NAME: &'static str = "GetBillResponse";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.GetBillResponse".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.GetBillResponse".into()
+    }
+}
+/// What the ledger has of a bill.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct BillRecord {
+    /// Its highest revision. It is 0 for a bill that was paid without one.
+    #[prost(uint32, tag = "1")]
+    pub revision: u32,
+    /// The aid that stands on it, in yuan. Relatives are paying that, less `recovered`.
+    #[prost(string, tag = "2")]
+    pub aid: ::prost::alloc::string::String,
+    /// The part of the aid that the agency has recovered, in yuan.
+    #[prost(string, tag = "3")]
+    pub recovered: ::prost::alloc::string::String,
+    /// Its payments with their refunds, the newest first. They are sought among the patient's last 1000 before the newest.
+    #[prost(message, repeated, tag = "4")]
+    pub payments: ::prost::alloc::vec::Vec<Payment>,
+}
+impl ::prost::Name for BillRecord {
+    const NAME: &'static str = "BillRecord";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.BillRecord".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.BillRecord".into()
+    }
+}
 /// A request for the payments of a person.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ListPaymentsRequest {
@@ -9123,6 +9192,56 @@ impl ::prost::Name for Institution {
     }
     fn type_url() -> ::prost::alloc::string::String {
         "/gongji.v1.Institution".into()
+    }
+}
+/// The request for the institutions of a province.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ListInstitutionsRequest {
+    /// The province, by its two digits.
+    #[prost(string, tag = "1")]
+    pub province: ::prost::alloc::string::String,
+    /// The most rows of a page. 0 stands for 100, and 1000 is the limit.
+    #[prost(uint32, tag = "2")]
+    pub page_size: u32,
+    /// The `next_page_token` of the last page. Empty for the first page. All other fields must stay
+    /// the same.
+    #[prost(string, tag = "3")]
+    pub page_token: ::prost::alloc::string::String,
+    /// The consistency of the answer.
+    #[prost(message, optional, tag = "4")]
+    pub consistency: ::core::option::Option<Consistency>,
+}
+impl ::prost::Name for ListInstitutionsRequest {
+    const NAME: &'static str = "ListInstitutionsRequest";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.ListInstitutionsRequest".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.ListInstitutionsRequest".into()
+    }
+}
+/// A page of institutions.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ListInstitutionsResponse {
+    /// The origin of the answer.
+    #[prost(message, optional, tag = "1")]
+    pub header: ::core::option::Option<ReplyHeader>,
+    /// The institutions. A page may be empty although more follow.
+    #[prost(message, repeated, tag = "2")]
+    pub institutions: ::prost::alloc::vec::Vec<Institution>,
+    /// The token for the next page. Empty on the last page.
+    #[prost(string, tag = "3")]
+    pub next_page_token: ::prost::alloc::string::String,
+}
+impl ::prost::Name for ListInstitutionsResponse {
+    const NAME: &'static str = "ListInstitutionsResponse";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.ListInstitutionsResponse".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.ListInstitutionsResponse".into()
     }
 }
 /// A request for the policy.
@@ -10034,6 +10153,9 @@ pub struct ListDecisionsRequest {
     /// The consistency of the answer.
     #[prost(message, optional, tag = "6")]
     pub consistency: ::core::option::Option<Consistency>,
+    /// True to leave out what was done. A decision that this node's journal no longer has stays, without an outcome.
+    #[prost(bool, tag = "7")]
+    pub refused: bool,
 }
 impl ::prost::Name for ListDecisionsRequest {
     const NAME: &'static str = "ListDecisionsRequest";
@@ -12644,6 +12766,28 @@ pub mod query_client {
                 .insert(GrpcMethod::new("gongji.v1.Query", "FindPayment"));
             self.inner.unary(req, path, codec).await
         }
+        /// A bill with its last revision, its aid, and the payments behind it.
+        pub async fn get_bill(
+            &mut self,
+            request: impl tonic::IntoRequest<super::GetBillRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::GetBillResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::counted::Counted::default();
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetBill");
+            let mut req = request.into_request();
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetBill"));
+            self.inner.unary(req, path, codec).await
+        }
         /// The payments of a person, the newest first (消费记录): those for a beneficiary, or those of others
         /// with a donor's money.
         pub async fn list_payments(
@@ -12769,6 +12913,31 @@ pub mod query_client {
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("gongji.v1.Query", "GetInstitution"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// The designated institutions of a province, in the order of their registration.
+        pub async fn list_institutions(
+            &mut self,
+            request: impl tonic::IntoRequest<super::ListInstitutionsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ListInstitutionsResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::counted::Counted::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/ListInstitutions",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "ListInstitutions"));
             self.inner.unary(req, path, codec).await
         }
         /// The policy: current, past and future versions.
@@ -13208,7 +13377,7 @@ pub mod query_client {
             self.inner.unary(req, path, codec).await
         }
         /// The decisions that a certificate or a member of staff has sent, the newest first. An agency gets
-        /// those of the certificates of its own province or area.
+        /// those of the certificates of its own province or area, and a platform those under its own name.
         pub async fn list_decisions(
             &mut self,
             request: impl tonic::IntoRequest<super::ListDecisionsRequest>,
@@ -13552,6 +13721,16 @@ pub mod query_server {
         > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
+        /// A bill with its last revision, its aid, and the payments behind it.
+        async fn get_bill(
+            &self,
+            request: tonic::Request<super::GetBillRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::GetBillResponse>,
+            tonic::Status,
+        > {
+            Err(tonic::Status::unimplemented("Not yet implemented"))
+        }
         /// The payments of a person, the newest first (消费记录): those for a beneficiary, or those of others
         /// with a donor's money.
         async fn list_payments(
@@ -13600,6 +13779,16 @@ pub mod query_server {
             request: tonic::Request<super::GetInstitutionRequest>,
         ) -> std::result::Result<
             tonic::Response<super::GetInstitutionResponse>,
+            tonic::Status,
+        > {
+            Err(tonic::Status::unimplemented("Not yet implemented"))
+        }
+        /// The designated institutions of a province, in the order of their registration.
+        async fn list_institutions(
+            &self,
+            request: tonic::Request<super::ListInstitutionsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ListInstitutionsResponse>,
             tonic::Status,
         > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
@@ -13791,7 +13980,7 @@ pub mod query_server {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The decisions that a certificate or a member of staff has sent, the newest first. An agency gets
-        /// those of the certificates of its own province or area.
+        /// those of the certificates of its own province or area, and a platform those under its own name.
         async fn list_decisions(
             &self,
             request: tonic::Request<super::ListDecisionsRequest>,
@@ -14490,6 +14679,49 @@ pub mod query_server {
                     };
                     Box::pin(fut)
                 }
+                "/gongji.v1.Query/GetBill" => {
+                    #[allow(non_camel_case_types)]
+                    struct GetBillSvc<T: Query>(pub Arc<T>);
+                    impl<T: Query> tonic::server::UnaryService<super::GetBillRequest>
+                    for GetBillSvc<T> {
+                        type Response = super::GetBillResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::GetBillRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Query>::get_bill(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = GetBillSvc(inner);
+                        let codec = crate::counted::Counted::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
                 "/gongji.v1.Query/ListPayments" => {
                     #[allow(non_camel_case_types)]
                     struct ListPaymentsSvc<T: Query>(pub Arc<T>);
@@ -14698,6 +14930,51 @@ pub mod query_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = GetInstitutionSvc(inner);
+                        let codec = crate::counted::Counted::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/gongji.v1.Query/ListInstitutions" => {
+                    #[allow(non_camel_case_types)]
+                    struct ListInstitutionsSvc<T: Query>(pub Arc<T>);
+                    impl<
+                        T: Query,
+                    > tonic::server::UnaryService<super::ListInstitutionsRequest>
+                    for ListInstitutionsSvc<T> {
+                        type Response = super::ListInstitutionsResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ListInstitutionsRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Query>::list_institutions(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ListInstitutionsSvc(inner);
                         let codec = crate::counted::Counted::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

@@ -7,6 +7,21 @@ use crate::request::RequestId;
 use proto::v1::{self as pb, CredentialKind};
 
 impl Client {
+    /// Says that relatives should pay up to `amount` of a bill. The highest revision counts, so revisions are safe in
+    /// any order, and zero cancels the bill. [`Receipt::bill_revised`](crate::Receipt::bill_revised) has the aid.
+    ///
+    /// See also [`Call::exact`].
+    pub fn revise_bill(
+        &self,
+        bill: impl Into<String>,
+        revision: u32,
+        beneficiary: impl Into<String>,
+        amount: Yuan,
+    ) -> Call<pb::ReviseBill> {
+        let (bill, beneficiary, amount) = (bill.into(), beneficiary.into(), amount.to_string());
+        Call::new(self, pb::ReviseBill { bill, revision, beneficiary, amount, ..Default::default() })
+    }
+
     /// Pays the personal share of a beneficiary: first from the own account, then from quotas in
     /// their order, then in cash.
     ///
@@ -112,6 +127,14 @@ impl Call<pb::ConfirmSpend> {
     /// Pays only this amount of the personal share. The rest of the hold is released.
     pub fn only(mut self, amount: Yuan) -> Call<pb::ConfirmSpend> {
         self.verb.amount = Some(amount.to_string());
+        self
+    }
+}
+
+impl Call<pb::ReviseBill> {
+    /// Has the revision refused unless relatives pay exactly its amount.
+    pub fn exact(mut self) -> Call<pb::ReviseBill> {
+        self.verb.exact = true;
         self
     }
 }

@@ -23,6 +23,10 @@ const OPTIONAL: &[Optional] = &[
     Optional {
         name: "former_certno", beside: "insurance", words: &["原证件号", "旧证件号", "old_certno"]
     },
+    Optional { name: "status", beside: "institution", words: &["状态", "status", "stas"] },
+    Optional {
+        name: "vali_flag", beside: "institution", words: &["有效标", "是否有效", "作废", "vali_"]
+    },
     Optional { name: "quota", beside: "kinship", words: &["额度", "quota"] },
     Optional { name: "payment_max", beside: "kinship", words: &["每笔", "单笔", "单次", "payment"] },
     Optional {

@@ -44,10 +44,15 @@ impl Found {
         Found { record, is_visible }
     }
 
-    /// Adds what the journal has. Only those who may watch the caller get the whole transaction.
+    /// Adds what the journal has. Only its sender and those who may watch the caller get the whole transaction.
     fn complete(&mut self, state: &State, viewer: &Viewer, decision: &Decision<'_>) -> Answered<()> {
         let Decision { transaction, answer, .. } = *decision;
-        let may_watch = viewer.may_watch(state, &transaction.caller, answer.position);
+        let is_own = self
+            .record
+            .sender
+            .as_ref()
+            .is_some_and(|sender| viewer.identity().is_gateway_named(&sender.name));
+        let may_watch = is_own || viewer.may_watch(state, &transaction.caller, answer.position);
         let shows_cause = may_watch || decision.visible_events(state, viewer)?.shows_cause;
         self.is_visible |= shows_cause;
         let result = wire::answer_to_proto(transaction.request, answer);
@@ -84,7 +89,9 @@ impl QueryCall<'_> {
         let filter = format!("decisions {key:?}");
         let token = &request.page_token;
         let limit = page_rows(request.page_size);
-        self.authorize_senders()?;
+        if !self.viewer.identity().is_gateway_named(&request.name) {
+            self.authorize_senders()?;
+        }
         let (found, next_page_token, header) = {
             let (state, header) = self.read_state(request.consistency).await?;
             let (found, next) = if let Ok(Name::Job(Job::Staff { office, person })) = request.name.parse() {
@@ -101,14 +108,23 @@ impl QueryCall<'_> {
             (found, next.unwrap_or_default(), header)
         };
         self.note_access(&format!("the decisions of {}", key.value().as_str()));
-        Ok(pb::ListDecisionsResponse { header, decisions: self.complete(found).await?, next_page_token })
+        let mut decisions = self.complete(found).await?;
+        if request.refused {
+            decisions.retain(|decision| {
+                matches!(decision.outcome(), pb::Outcome::Refused | pb::Outcome::Unspecified)
+            });
+        }
+        Ok(pb::ListDecisionsResponse { header, decisions, next_page_token })
     }
 
     fn authorize_senders(&self) -> Answered<()> {
         if self.viewer.identity().sees_senders() {
             return Ok(());
         }
-        Err(status::status(Reason::CallerNotYours, "senders are shown to agencies and auditors"))
+        Err(status::status(
+            Reason::CallerNotYours,
+            "senders are shown to agencies and auditors, and a platform lists only its own name",
+        ))
     }
 
     /// Merges the decisions under a clerk's name with those of her office that name her login.
@@ -173,11 +189,12 @@ impl QueryCall<'_> {
         Ok((found, None))
     }
 
-    /// True if the sender belongs to the viewer's province or area, or the viewer reads everything.
+    /// True if the sender is the viewer or belongs to its province or area, or the viewer reads everything.
     fn answers_for(&self, state: &State, submission: SubmissionNo) -> bool {
+        let name = state.sender(submission).name;
         self.viewer.identity().reads_everything()
-            || employer(state.sender(submission).name)
-                .is_some_and(|owner| self.viewer.reads_for(state, &owner))
+            || self.viewer.identity().is_gateway_named(name.as_str())
+            || employer(name).is_some_and(|owner| self.viewer.reads_for(state, &owner))
     }
 
     /// True if a decision has created a record that the viewer may see. This needs no journal.

@@ -9,7 +9,7 @@ use crate::propose::screening::MEETS_BUG;
 use crate::service::authorization::{Visible, authorize_transaction};
 use crate::service::{fault_status, parse_client_transaction};
 use ::ledger::state::PersonNo;
-use ::ledger::{Answer, Caller, Event, Outcome, Position, State};
+use ::ledger::{Answer, Caller, Event, Institution, Outcome, Position, Refusal, State};
 use host::clock;
 use proto::status;
 use proto::v1 as pb;
@@ -49,10 +49,27 @@ impl QueryCall<'_> {
         let ids = persons.into_iter().map(|person| wire::format_person(reader.current_id(person)));
         self.note_persons_in(LookKind::Forecast, ids, &occasion);
 
+        if let (Outcome::Refused(Refusal::InstitutionUnknown, _), Caller::Institution(code)) =
+            (&outcome, transaction.caller)
+        {
+            self.count_unknown(code);
+        }
+
         // A forecast has no position in the log.
         let answer = Answer::new(Position { index: 0, offset: 0 }, outcome);
         let result = wire::answer_to_proto(transaction.request, &answer);
         Ok(pb::ForecastResponse { header: Some(self.shared.reply_header(&reader)), result: Some(result) })
+    }
+
+    /// A patient pays cash after such a dry run, and nothing of it reaches the journal.
+    fn count_unknown(&self, institution: Institution) {
+        let Some(province) = institution.province() else { return };
+        let due =
+            self.shared.counters.unknown_institutions.lock().entry(province.code()).or_default().record();
+        if let Some(count) = due {
+            let institution = institution.as_str();
+            tracing::warn!(count, institution, "patients pay cash at an institution that is not registered");
+        }
     }
 }
 

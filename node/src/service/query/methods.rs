@@ -102,6 +102,11 @@ impl pb::query_server::Query for QueryService {
         query.answer(asked, |call, request| async move { call.find_payment(request).await }).await
     }
 
+    async fn get_bill(&self, asked: Request<pb::GetBillRequest>) -> Answered<Response<pb::GetBillResponse>> {
+        let query = OpenQuery::new(&self.shared, Viewer::of(&asked)?);
+        query.answer(asked, |call, request| async move { call.get_bill(request).await }).await
+    }
+
     async fn list_payments(
         &self,
         asked: Request<pb::ListPaymentsRequest>,
@@ -140,6 +145,14 @@ impl pb::query_server::Query for QueryService {
     ) -> Answered<Response<pb::GetInstitutionResponse>> {
         let query = OpenQuery::new(&self.shared, Viewer::of(&asked)?);
         query.answer(asked, |call, request| async move { call.get_institution(request).await }).await
+    }
+
+    async fn list_institutions(
+        &self,
+        asked: Request<pb::ListInstitutionsRequest>,
+    ) -> Answered<Response<pb::ListInstitutionsResponse>> {
+        let query = OpenQuery::new(&self.shared, Viewer::of(&asked)?);
+        query.answer(asked, |call, request| async move { call.list_institutions(request).await }).await
     }
 
     async fn get_policy(

@@ -1,14 +1,15 @@
-//! Queries for single payments, holds and refunds, and a payment with all that the viewer may know of it.
+//! Queries for single payments, bills, holds and refunds, and a payment with all that the viewer may know of it.
 
 use super::{Answered, QueryCall, invalid_field, not_found};
 use crate::health::admin_log::LookKind;
 use crate::service::authorization::Parties;
 use crate::service::redaction::{Bill, Disclosure};
 use ::ledger::query::sources::{Obstacle, obstacles};
-use ::ledger::query::{catch_up, history, movements};
-use ::ledger::state::{PaymentNo, RefundNo, Spent};
-use ::ledger::{Fen, Institution, Reference, State};
-use proto::v1 as pb;
+use ::ledger::query::{bill, catch_up, history, movements};
+use ::ledger::state::{Issuer, PaymentNo, RefundNo, Spent};
+use ::ledger::{Caller, Fen, Institution, Reference, State};
+use proto::status;
+use proto::v1::{self as pb, Reason};
 use std::collections::BTreeSet;
 use std::iter::once;
 
@@ -85,9 +86,46 @@ impl QueryCall<'_> {
         let lost_after = restore.map(|restore| wire::stamp_to_proto(restore.lost_after));
         let is_party = self.viewer.is_party(&state, &Parties::institution(institution));
         let may_be_lost = is_party && catch_up::may_be_lost(&state, restore, institution, reference);
-        let is_revised = is_party
-            && state.revisions.get((::ledger::state::Issuer::Institution(institution), reference)).is_some();
+        let is_revised =
+            is_party && state.revisions.get((Issuer::Institution(institution), reference)).is_some();
         Ok(pb::FindPaymentResponse { header, payments, lost_after, is_revised, may_be_lost })
+    }
+
+    /// Returns a bill to those who read for its issuer.
+    pub async fn get_bill(&self, request: pb::GetBillRequest) -> Answered<pb::GetBillResponse> {
+        let issuer = match request.issuer.len() {
+            2 => wire::province_from_proto("issuer", &request.issuer).map(Issuer::Insurers),
+            _ => wire::institution_from_proto("issuer", &request.issuer).map(Issuer::Institution),
+        };
+        let issuer = issuer.map_err(invalid_field)?;
+        let number = wire::reference_from_proto("bill", &request.bill).map_err(invalid_field)?;
+        let (state, header) = self.read_state(request.consistency).await?;
+        let is_own = match issuer {
+            Issuer::Institution(code) => self.viewer.is_party(&state, &Parties::institution(code)),
+            Issuer::Insurers(province) => {
+                self.viewer.identity().is_gateway_of(province)
+                    || self.viewer.reads_for(&state, &Caller::Province(province))
+            }
+        };
+        if !is_own {
+            return Err(status::status(
+                Reason::CallerNotYours,
+                "a bill is shown to those who read for its issuer",
+            ));
+        }
+        let found = bill::find(&state, issuer, number);
+        let found =
+            found.ok_or_else(|| not_found("no revision or payment of this bill has been accepted"))?;
+        let payments: Vec<_> =
+            found.payments.iter().map(|payment| self.issuers_view(&state, *payment)).collect();
+        payments.iter().for_each(|payment| self.note_payment(payment));
+        let bill = pb::BillRecord {
+            revision: found.revision,
+            aid: wire::format_yuan(found.aid),
+            recovered: wire::format_yuan(found.recovered),
+            payments,
+        };
+        Ok(pb::GetBillResponse { header, bill: Some(bill) })
     }
 
     /// True if the viewer may know a payment's reference and the number of its bill. Others must not find them by
@@ -102,7 +140,15 @@ impl QueryCall<'_> {
 
     /// What the viewer sees of a payment, with the reasons for its cash, its refunds, and its shares in the clearing.
     pub fn payment_details(&self, state: &State, payment: PaymentNo) -> pb::Payment {
-        let disclosure = Bill::of_payment(state, payment).disclosure(state, self.viewer);
+        self.details(state, payment, Bill::of_payment(state, payment).disclosure(state, self.viewer))
+    }
+
+    /// The same for the issuer of its bill, who has had all of it in an answer.
+    fn issuers_view(&self, state: &State, payment: PaymentNo) -> pb::Payment {
+        self.details(state, payment, Disclosure::Whole)
+    }
+
+    fn details(&self, state: &State, payment: PaymentNo, disclosure: Disclosure) -> pb::Payment {
         let refunds: Vec<RefundNo> = history::refunds(state, payment).take(MAX_REFUNDS).collect();
         let sees_all_lines = self.viewer.authorize_area_sums().is_ok();
         let shares = movements::shares(state, payment, &refunds).into_iter().filter_map(|(key, fen)| {

@@ -1,5 +1,6 @@
-//! Queries for policies, provinces, areas, tariffs, calendars, keys and the last restore.
+//! Queries for policies, provinces, areas, institutions, tariffs, calendars, keys and the last restore.
 
+use super::pagination::{page_rows, read_token, scan_page};
 use super::{Answered, QueryCall, invalid_field, not_found};
 use crate::service::authorization::Parties;
 use ledger::query::catch_up;
@@ -9,6 +10,33 @@ use proto::v1 as pb;
 const MAX_LOST_BILLS: usize = 100;
 
 impl QueryCall<'_> {
+    pub async fn list_institutions(
+        &self,
+        request: pb::ListInstitutionsRequest,
+    ) -> Answered<pb::ListInstitutionsResponse> {
+        let province = wire::province_from_proto("province", &request.province).map_err(invalid_field)?;
+        let filter = format!("institutions {province}");
+        let after = read_token::<Option<_>>(&filter, &request.page_token)?.flatten();
+        let (reader, header) = self.read_state(request.consistency).await?;
+        let table = &reader.institutions;
+        let rows = |after: Option<usize>, count: usize| {
+            let start = after.map_or(0, |last| last.saturating_add(1)).min(table.len());
+            let rows = table.within(start..table.len().min(start + count));
+            rows.map(|(number, code, _)| (number, *code)).collect()
+        };
+        let (institutions, next_page_token) = scan_page(
+            &filter,
+            after,
+            page_rows(request.page_size),
+            rows,
+            |(number, _)| number.row_id(),
+            |(number, code)| {
+                (code.province() == Some(province)).then(|| wire::institution_to_proto(&reader, *number))
+            },
+        );
+        Ok(pb::ListInstitutionsResponse { header, institutions, next_page_token })
+    }
+
     pub async fn get_policy(&self, request: pb::GetPolicyRequest) -> Answered<pb::GetPolicyResponse> {
         let (reader, header) = self.read_state(request.consistency).await?;
         if reader.ledger.is_none() {

@@ -17,7 +17,7 @@ const TAGS: &[Tag] = &[
     Tag {
         name: "Transactions",
         description: "Everything that changes the ledger. The app sends `enrol_and_propose`, `set_quota` and \
-            `release_relation`. An institution sends `settle`, `refund` and `reverse`.",
+            `release_relation`. A province's platform sends `revise_bill`.",
         operations: "NewRequestId Submit SubmitBatch Forecast GetReceipt",
     },
     Tag {
@@ -28,8 +28,8 @@ const TAGS: &[Tag] = &[
     },
     Tag {
         name: "Payments",
-        description: "Payments, holds and refunds, and the reconciliation of a day.",
-        operations: "GetPayment FindPayment GetHold GetRefund Reconcile ReconcileOfArea",
+        description: "Bills, payments, holds and refunds, and the reconciliation of a day.",
+        operations: "GetBill GetPayment FindPayment GetHold GetRefund Reconcile ReconcileOfArea",
     },
     Tag {
         name: "Events",
@@ -50,7 +50,8 @@ const TAGS: &[Tag] = &[
     Tag {
         name: "Registers",
         description: "The settings of the scheme.",
-        operations: "GetPolicy GetProvince GetArea GetInstitution GetTariff GetCalendar GetPersonKeys GetRestore",
+        operations: "GetPolicy GetProvince GetArea GetInstitution ListInstitutions GetTariff GetCalendar \
+            GetPersonKeys GetRestore",
     },
     Tag {
         name: "Audit",

@@ -75,6 +75,16 @@ impl Client {
         Pages { client: self.clone(), question, ended: false }
     }
 
+    /// The designated institutions of a province, in the order of their registration.
+    pub fn institutions(&self, province: impl Into<String>) -> Pages<pb::ListInstitutionsRequest> {
+        let question = pb::ListInstitutionsRequest {
+            province: province.into(),
+            consistency: self.consistency.into(),
+            ..Default::default()
+        };
+        Pages { client: self.clone(), question, ended: false }
+    }
+
     /// The clearing lines of a closed month, which must be paid.
     pub fn clearing(&self, month: impl Into<String>) -> Pages<pb::ListClearingRequest> {
         let question = pb::ListClearingRequest {
@@ -85,7 +95,7 @@ impl Client {
         Pages { client: self.clone(), question, ended: false }
     }
 
-    /// The decisions that a certificate or a member of staff has sent, the newest first. An agency gets those of the certificates of its own province or area.
+    /// The decisions that a certificate or a member of staff has sent, the newest first. An agency gets those of the certificates of its own province or area, and a platform those under its own name.
     pub fn decisions(&self, name: impl Into<String>) -> Pages<pb::ListDecisionsRequest> {
         let question = pb::ListDecisionsRequest {
             name: name.into(),
@@ -259,6 +269,28 @@ impl PagedQuestion for pb::ListMovementsRequest {
         let answer = querying(channel).list_movements(client.request(self, limit)).await?.into_inner();
         check_with_local(with_local, &answer)?;
         Ok((answer.header, answer.movements, answer.next_page_token))
+    }
+}
+
+impl PagedQuestion for pb::ListInstitutionsRequest {
+    type Row = pb::Institution;
+
+    fn size(&mut self, rows: u32) {
+        self.page_size = rows;
+    }
+
+    fn turn(&mut self, token: String) {
+        self.page_token = token;
+    }
+
+    async fn ask(
+        self,
+        client: &Client,
+        channel: Channel,
+        limit: Duration,
+    ) -> Result<Page<Self::Row>, tonic::Status> {
+        let answer = querying(channel).list_institutions(client.request(self, limit)).await?.into_inner();
+        Ok((answer.header, answer.institutions, answer.next_page_token))
     }
 }
 

@@ -1,0 +1,308 @@
+//! The ledger of the check: one real node with a family for each case, and what agencies and operators do to it.
+
+use super::cases::{Case, KEY};
+use crate::bench;
+use crate::cli_error::{CliError, Exit, from_fault, from_testbed};
+use crate::demo::authority::LocalAuthority;
+use crate::demo::local;
+use client::trust::{Job, Name};
+use client::v1::transaction::Call;
+use client::{Caller, Client, Error, Keyring, Outcome, Prepared, Receipt, RequestId, v1};
+use gateway::PersonKey;
+use node::host::clock::time_of_day;
+use node::host::fault::Fault;
+use spreadsheet::yuan;
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime};
+use testbed::cluster::{CONVERGE_TIMEOUT, Cluster};
+use testbed::history::History;
+use tonic::transport::Channel;
+use workload::month_of;
+
+/// The file with the pseudonymisation key, in the check's folder.
+pub const KEY_FILE: &str = "person.key";
+/// The folder with the certificate of the line, beside the node's data.
+pub const LINE_CERTS: &str = "line";
+/// The ledger begins this long ago, because its settings must be announced before they apply.
+const SETUP_LAG: Duration = Duration::from_secs(7_200);
+const DAY: Duration = Duration::from_secs(86_400);
+/// The part of a bill that is recovered.
+const RECOVERED: &str = "100.00";
+const PAID_ELSEWHERE: &str = "50.00";
+const CASE_NUMBER: &str = "CHECK-1";
+
+/// The hospital of the check, and the area that it and the patients belong to.
+#[derive(Clone, Debug)]
+pub struct Place {
+    pub institution: String,
+    pub area: &'static str,
+}
+
+impl Place {
+    pub fn of(code: &str) -> Result<Place, String> {
+        let province = node::wire::institution_from_proto("", code).ok().and_then(|code| code.province());
+        let province = province.and_then(|province| provinces::province(province.code().into()));
+        let province =
+            province.ok_or_else(|| tr!("write {}", tr!("H or P and eleven digits, such as H41010000001")))?;
+        Ok(Place { institution: code.to_owned(), area: province.area })
+    }
+
+    fn province(&self) -> &'static str {
+        &self.area[..2]
+    }
+
+    /// The donors live in another province.
+    fn donors_area(&self) -> &'static str {
+        if self.province() == "32" { "410100" } else { "320500" }
+    }
+}
+
+pub struct TestLedger {
+    cluster: Cluster,
+    place: Place,
+    /// The folder with the platform's certificate.
+    pub platform_certs: PathBuf,
+    /// The time by which the ledger's clock is ahead.
+    pub ahead: Duration,
+    began: SystemTime,
+}
+
+impl TestLedger {
+    /// Starts the node in `scratch`, and writes what the platform needs into `folder`. The line listens at `host`.
+    pub async fn start(
+        folder: &Path,
+        scratch: &Path,
+        place: &Place,
+        host: IpAddr,
+    ) -> Result<TestLedger, CliError> {
+        let code: u8 = place.province().parse().expect("an area begins with two digits");
+        let province = provinces::province(code.into()).expect("the area is a province's");
+        let settings = bench::settings(scratch, &[province], 1);
+        let mut settings = settings.map_err(|error| CliError::new(Exit::InputOutput, error.to_string()))?;
+        settings.flags.extend(["--clock-ahead".to_owned(), scratch.join("clock").display().to_string()]);
+
+        let authority = LocalAuthority::open(folder)?;
+        let platform_certs = folder.join(format!("gateway-{code}"));
+        if !platform_certs.exists() {
+            authority.issue(&platform_certs, "client", &[Name::Job(Job::Gateway(code))], &[])?;
+        }
+        let key_file = local::write(folder, KEY_FILE, KEY)?;
+        let private = std::fs::set_permissions(&key_file, PermissionsExt::from_mode(0o600));
+        private.map_err(|error| from_fault(Fault::io("write file", &key_file, error)))?;
+
+        let certs = scratch.join("certs");
+        let others =
+            [Name::National, Name::Platform, Name::Auditor, Name::Operator { province: None, person: None }];
+        let everybody: Vec<Name> =
+            others.into_iter().chain(ledger::Province::ALL.map(Name::Province)).collect();
+        authority.issue(&certs, "client", &everybody, &[])?;
+        let cluster = Cluster::create(settings).map_err(from_testbed)?;
+        let node = &cluster.nodes[0];
+        let own_host = node.clients.split(':').next().unwrap_or_default();
+        // A restored node has the next id.
+        for id in [node.id, node.id + 1] {
+            authority.issue(&certs.join(id.to_string()), "node", &[Name::Node(id)], &[own_host.into()])?;
+        }
+        let hosts = [host.to_string(), "localhost".to_owned()];
+        authority.issue(&scratch.join(LINE_CERTS), "node", &[Name::Node(node.id)], &hosts)?;
+
+        let began = time_of_day() - SETUP_LAG;
+        let mut ledger =
+            TestLedger { cluster, place: place.clone(), platform_certs, ahead: Duration::ZERO, began };
+        ledger.restart(-(SETUP_LAG.as_millis() as i64)).await?;
+        ledger.announce().await.map_err(from_testbed)?;
+        ledger.restart(0).await?;
+        ledger.register().await?;
+        for case in Case::ALL {
+            ledger.found_family(case).await?;
+        }
+        ledger.operate("backup save").await?;
+        Ok(ledger)
+    }
+
+    /// Starts the node anew, with a clock that is ahead by some milliseconds.
+    async fn restart(&mut self, ahead_ms: i64) -> Result<(), CliError> {
+        self.cluster.kill_all();
+        local::write(&self.cluster.settings.folder, "clock", &ahead_ms.to_string())?;
+        self.cluster.start_all().await.map_err(from_testbed)?;
+        if !self.cluster.id.is_empty() {
+            self.cluster.leader().await;
+        }
+        Ok(())
+    }
+
+    /// Begins the ledger with two areas. An hour later, the rules of October 2026 apply, and both provinces keep their accounts.
+    async fn announce(&mut self) -> Result<(), testbed::Error> {
+        self.cluster.form().await?;
+        let (client, history) = (self.cluster.client(0), History::new().with_clock_lag(SETUP_LAG));
+        let areas = [self.place.area, self.place.donors_area()];
+        testbed::setup::register(&client, Some(&history), &areas).await?;
+        let effective = Some((history.now() + SETUP_LAG / 2).into());
+        let policy = Some(node::wire::policy_to_proto(&ledger::Policy::OCTOBER_2026));
+        let mut requests = vec![(Caller::National, Call::SetPolicy(v1::SetPolicy { effective, policy }))];
+        for province in areas.map(|area| &area[..2]) {
+            let keeping = v1::SetAccountKeeping {
+                province: province.into(),
+                effective,
+                outside: true,
+                ..Default::default()
+            };
+            requests.push((Caller::province(province), Call::SetAccountKeeping(keeping)));
+        }
+        testbed::setup::submit(&client, Some(&history), requests, &[]).await.map(drop)
+    }
+
+    async fn register(&self) -> Result<(), CliError> {
+        let Place { institution, area } = &self.place;
+        let kind = if institution.starts_with('P') {
+            v1::InstitutionKind::Pharmacy
+        } else {
+            v1::InstitutionKind::Hospital
+        };
+        let province = self.acting_as(Caller::province(self.place.province()));
+        self.send(province.register_institution(institution, kind, *area, true).transaction()).await?;
+        let keys = vec![PersonKey::new(KEY).fingerprint()];
+        self.send(self.acting_as(Caller::National).set_person_keys(keys).transaction()).await.map(drop)
+    }
+
+    async fn found_family(&self, case: Case) -> Result<(), CliError> {
+        let (patient, donor) = (case.patient(), case.donor());
+        let enrol = |person: &str, insurance, area: &str| {
+            self.acting_as(Caller::agency(area)).enrol_person(person, insurance, area).transaction()
+        };
+        self.send(enrol(&patient, v1::Insurance::Resident, self.place.area)).await?;
+        let Some(quota) = case.quota() else { return Ok(()) };
+        let area = self.place.donors_area();
+        self.send(enrol(&donor, v1::Insurance::Employee, area)).await?;
+        let binding =
+            self.acting_as(Caller::person(&donor)).propose_relation(&donor, &patient, v1::Kinship::Parent);
+        let bound = self.send(binding.transaction()).await?;
+        let funding = v1::FundQuota {
+            relation: bound.relation().unwrap_or_default().into(),
+            amount: yuan::text(quota),
+            reference: case.name().into(),
+            ..Default::default()
+        };
+        self.send(self.acting_as(Caller::province(&area[..2])).call(funding).transaction()).await.map(drop)
+    }
+
+    fn acting_as(&self, caller: Caller) -> Client {
+        self.cluster.client(0).acting_as(caller)
+    }
+
+    /// A connection to the node with the platform's certificate.
+    pub fn channel(&self) -> Result<Channel, CliError> {
+        Ok(Client::connect_lazy_with(&Keyring::open(&self.platform_certs)?, [self.cluster.address(0)])?
+            .channel())
+    }
+
+    /// Has a transaction decided, under a request id of the ledger's time.
+    pub async fn decide(&self, mut transaction: v1::Transaction) -> Result<Outcome, CliError> {
+        transaction.request_id = RequestId::at(time_of_day() + self.ahead).to_string();
+        Ok(self.cluster.client(0).within(CONVERGE_TIMEOUT).submit(&Prepared::new(&transaction)?).await?)
+    }
+
+    /// The same for one that must be done.
+    async fn send(&self, transaction: v1::Transaction) -> Result<Receipt, CliError> {
+        let outcome = self.decide(transaction).await?;
+        outcome.clone().done().map_err(|_| from_testbed(testbed::Error::NotDone(outcome)))
+    }
+
+    async fn bill(&self, case: Case, number: &str) -> Result<Option<v1::BillRecord>, CliError> {
+        let issuer = if case == Case::Premium { self.place.province() } else { &self.place.institution };
+        match self.cluster.client(0).bill(issuer, number).await {
+            Err(Error::Absent { .. } | Error::Malformed { .. }) => Ok(None),
+            found => Ok(Some(found?.value)),
+        }
+    }
+
+    /// The aid that stands on a bill, in fen.
+    pub async fn aid(&self, case: Case, number: &str) -> Result<i128, CliError> {
+        Ok(self.bill(case, number).await?.and_then(|bill| yuan::parse(&bill.aid)).unwrap_or_default())
+    }
+
+    /// Stops all spending of a patient.
+    pub async fn suspend(&self, case: Case) -> Result<(), CliError> {
+        let province = self.acting_as(Caller::province(self.place.province()));
+        let suspension = province.suspend_person(case.patient(), v1::SuspensionReason::Other, CASE_NUMBER);
+        self.send(suspension.transaction()).await.map(drop)
+    }
+
+    /// Lets a pharmacy take a part of a patient's quota.
+    pub async fn pay_elsewhere(&self, case: Case) -> Result<(), CliError> {
+        let pharmacy = self.acting_as(Caller::institution(workload::pharmacy(self.place.area)));
+        let bill =
+            pharmacy.revise_bill("elsewhere", 1, case.patient(), PAID_ELSEWHERE.parse().expect("an amount"));
+        self.send(bill.transaction()).await.map(drop)
+    }
+
+    /// Recovers a part of a bill.
+    pub async fn recover(&self, number: &str) -> Result<(), CliError> {
+        let payments = self.bill(Case::Recovery, number).await?.unwrap_or_default().payments;
+        let payment = payments.into_iter().next().unwrap_or_default().payment;
+        let recovery = v1::Recover { payment, amount: Some(RECOVERED.into()), file: CASE_NUMBER.into() };
+        self.send(self.acting_as(Caller::agency(self.place.area)).call(recovery).transaction())
+            .await
+            .map(drop)
+    }
+
+    /// Replaces the ledger with a restored one that ends before a log index.
+    pub async fn restore_before(&mut self, index: u64) -> Result<(), CliError> {
+        self.operate("backup log").await?;
+        self.cluster.kill_all();
+        let node = &mut self.cluster.nodes[0];
+        node.id += 1;
+        node.data = self.cluster.settings.folder.join("restored");
+        let member = format!("{}={},{}", node.id, node.peers, node.clients);
+        self.run(&format!(
+            "restore --from backups --until {} --data-dir restored --node {member}",
+            index - 1
+        ))
+        .await?;
+        self.restart(0).await
+    }
+
+    /// Sets the clock to the next month, and closes those before it.
+    pub async fn close_month(&mut self) -> Result<(), CliError> {
+        let now = time_of_day();
+        while month_of(now + self.ahead) == month_of(now) {
+            self.ahead += DAY;
+        }
+        self.restart(self.ahead.as_millis() as i64).await?;
+        let national = self.acting_as(Caller::National);
+        for month in BTreeSet::from([month_of(self.began), month_of(now)]) {
+            self.send(national.close_period(month).transaction()).await?;
+        }
+        Ok(())
+    }
+
+    /// Runs a command of the backups against the node.
+    async fn operate(&self, command: &str) -> Result<(), CliError> {
+        let backups = self.cluster.settings.folder.join("backups");
+        std::fs::create_dir_all(&backups)
+            .map_err(|error| from_fault(Fault::io("write file", &backups, error)))?;
+        self.run(&format!("{command} --out backups --certs certs --addr {}", self.cluster.address(0))).await
+    }
+
+    /// Runs this program in the node's folder.
+    async fn run(&self, arguments: &str) -> Result<(), CliError> {
+        let settings = &self.cluster.settings;
+        let mut command = tokio::process::Command::from(testbed::server::command(&settings.program));
+        let output = command
+            .args(arguments.split(' '))
+            .current_dir(&settings.folder)
+            .kill_on_drop(true)
+            .output()
+            .await;
+        let cause = match output {
+            Ok(output) if output.status.success() => return Ok(()),
+            Ok(output) => String::from_utf8_lossy(&output.stderr).into_owned(),
+            Err(error) => error.to_string(),
+        };
+        Err(CliError::new(Exit::InputOutput, tr!("the test ledger has failed at: gongji {}", arguments))
+            .because(cause))
+    }
+}

@@ -1,0 +1,149 @@
+//! A row of institutions: a hospital or a pharmacy with its area, and whether it takes payments.
+
+use crate::agency::{Agency, describe_refusal, optional, run_concurrently};
+use crate::book::BookRows;
+use crate::persons::{is_void, parse_area};
+use crate::row::{LoadRow, ReadRow, Verdict};
+use client::v1::transaction::Call;
+use client::{Reason, v1};
+use runtime::CliError;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::ControlFlow::{self, Break, Continue};
+
+/// The words for an institution that takes payments, and for one that does not.
+const STATUSES: &[(bool, &[&str])] = &[
+    (true, &["1", "normal", "正常", "有效", "生效", "启用"]),
+    (false, &["0", "stopped", "暂停", "中止", "停用", "无效", "terminated", "终止", "解除", "注销"]),
+];
+/// The provinces that are one city.
+const MUNICIPALITIES: [u64; 4] = [11, 12, 31, 50];
+
+/// A designated institution.
+pub struct InstitutionRow {
+    code: String,
+    /// Its pooling area, or a district of that.
+    place: String,
+    /// None if the file does not say.
+    is_open: Option<bool>,
+}
+
+impl ReadRow for InstitutionRow {
+    const LAYOUTS: &[&[&str]] =
+        &[&["institution", "area"], &["institution", "fix_blng_admdvs"], &["institution", "insuplc_admdvs"]];
+    const AMOUNT_COLUMNS: &[&str] = &[];
+
+    fn read(rows: &BookRows) -> Result<InstitutionRow, String> {
+        let code = rows.value(
+            "institution",
+            || tr!("H or P and eleven digits, such as H41010000001"),
+            |text| Some(wire::institution_from_proto("", &text.to_uppercase()).ok()?.as_str().to_owned()),
+        )?;
+        let column = rows.first_of(&["area", "fix_blng_admdvs", "insuplc_admdvs"]).unwrap_or("area");
+        let place =
+            rows.value(column, || tr!("the six digits of a pooling area, such as 320500"), parse_area)?;
+        let status = rows.has("status").then(|| rows.word("status", || tr!("normal or stopped"), STATUSES));
+        let is_open = if is_void(rows)? { Some(false) } else { status.transpose()? };
+        Ok(InstitutionRow { code, place, is_open: is_open.or(rows.has("vali_flag").then_some(true)) })
+    }
+
+    fn key(&self) -> u128 {
+        self.code.bytes().fold(0, |key, byte| key << 8 | u128::from(byte))
+    }
+}
+
+impl LoadRow for InstitutionRow {
+    const NAME: &str = "institutions";
+    const MAX_BATCHES_IN_FLIGHT: usize = 4;
+
+    async fn prepare(agency: &mut Agency, _rows: u64) -> Result<(), CliError> {
+        if agency.scope.is_province() {
+            return Ok(());
+        }
+        Err(CliError::usage(tr!("institutions are registered by their province; nothing was sent"))
+            .next(tr!("use the certificate province/{}", agency.scope.province())))
+    }
+
+    async fn load(agency: &Agency, rows: &[InstitutionRow]) -> Result<Vec<Verdict>, CliError> {
+        let places: BTreeSet<&str> = rows.iter().map(|row| row.place.as_str()).collect();
+        let areas = run_concurrently(places.iter().map(|place| area_of(agency, place))).await?;
+        let areas: BTreeMap<&str, Option<v1::Area>> = places.into_iter().zip(areas).collect();
+        let lookups = rows.iter().map(async |row| optional(agency.reader().institution(&row.code).await));
+        let known = run_concurrently(lookups).await?;
+
+        let mut verdicts = vec![Verdict::Loaded; rows.len()];
+        let mut calls = Vec::new();
+        for (index, (row, known)) in rows.iter().zip(&known).enumerate() {
+            match row.step(agency, areas[row.place.as_str()].as_ref(), known.as_ref()) {
+                Continue(call) => calls.push((index, call)),
+                Break(verdict) => verdicts[index] = verdict,
+            }
+        }
+        for (index, answer) in agency.submit(calls).await? {
+            let Err(refused) = answer else { continue };
+            verdicts[index] = Verdict::Rejected(match &known[index] {
+                Some(known) if refused.reason == Reason::InstitutionDiffers => {
+                    tr!("the ledger has it in {}. If it has moved: gongji send move-institution", known.area)
+                }
+                _ => describe_refusal(&refused),
+            });
+        }
+        Ok(verdicts)
+    }
+}
+
+impl InstitutionRow {
+    /// The call that brings the row into the ledger, or its verdict if there is nothing to send.
+    fn step(
+        &self,
+        agency: &Agency,
+        area: Option<&v1::Area>,
+        known: Option<&v1::Institution>,
+    ) -> ControlFlow<Verdict, Call> {
+        let province = agency.scope.province();
+        if !self.code[1..].starts_with(province) || !agency.scope.contains(&self.place) {
+            return Break(Verdict::Rejected(tr!("its code or its area is not one of province {}", province)));
+        }
+        let Some(area) = area else {
+            return Break(Verdict::Rejected(tr!(
+                "neither {} nor its city is an area of the ledger",
+                self.place
+            )));
+        };
+        let wallet_open = self.is_open.or(known.map(|known| known.wallet_open)).unwrap_or(true);
+        if let Some(known) = known {
+            let is_same_area = known.area == area.area || area.pool.as_ref() == Some(&known.area);
+            if is_same_area && known.wallet_open == wallet_open {
+                return Break(Verdict::AlreadyPresent(self.code.clone()));
+            }
+            // Opening the code would end the succession.
+            if let Some(successor) = &known.successor {
+                return Break(Verdict::Rejected(tr!(
+                    "{} has succeeded it: set its status to stopped",
+                    successor
+                )));
+            }
+        }
+        let kind = match self.code.starts_with('P') {
+            true => v1::InstitutionKind::Pharmacy,
+            false => v1::InstitutionKind::Hospital,
+        };
+        Continue(Call::RegisterInstitution(v1::RegisterInstitution {
+            institution: self.code.clone(),
+            kind: known.map_or(kind.into(), |known| known.kind),
+            area: area.area.clone(),
+            wallet_open,
+        }))
+    }
+}
+
+/// The registered area with this code, or else the city that has this district.
+async fn area_of(agency: &Agency, place: &str) -> Result<Option<v1::Area>, CliError> {
+    let province = place[..2].parse().ok().filter(|code| MUNICIPALITIES.contains(code));
+    let municipality = province.and_then(provinces::province).map(|province| province.area);
+    for code in [place, &format!("{}00", &place[..4])].into_iter().chain(municipality) {
+        if let Some(area) = optional(agency.reader().area(code).await)? {
+            return Ok(Some(area));
+        }
+    }
+    Ok(None)
+}

@@ -1,0 +1,81 @@
+//! A platform asks what became of its bills and its requests.
+
+use crate::console::get_secure;
+use crate::family::{FATHER, HOSPITAL, ZHENGZHOU, bind, yuan};
+use crate::feed::Fixture;
+use client::v1::query_client::QueryClient;
+use client::v1::{self as pb, transaction::Call};
+use client::{Caller, Error, Outcome, Reason};
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_platform_finds_its_bills_with_their_payments_and_nobody_elses() {
+    let fixture = Fixture::new().await;
+    let cluster = &fixture.cluster;
+    bind(cluster, yuan("900.00")).await;
+    let platform = fixture.reader("gateway/41");
+    let hospital = platform.acting_as(Caller::institution(HOSPITAL));
+    for (bill, revision, amount) in
+        [("S/1", 1, "100.00"), ("S/2", 1, "7.00"), ("S/1", 3, "300.00"), ("S/3", 2, "0.00")]
+    {
+        cluster.done(hospital.revise_bill(bill, revision, FATHER, yuan(amount))).await;
+    }
+    let last = platform.bill(HOSPITAL, "S/1").await.expect("a bill").value.payments.remove(0).payment;
+    let recovery = pb::Recover { payment: last, amount: Some("20.00".into()), file: "R-1".into() };
+    cluster.done(cluster.acting_as(Caller::agency(ZHENGZHOU)).call(recovery)).await;
+    let insurer = platform.acting_as(Caller::agency(ZHENGZHOU));
+    let year = crate::family::month(cluster)[..4].parse().expect("a year");
+    let premium = insurer.revise_bill("S/1", 4, FATHER, yuan("400.00"));
+    cluster.done(premium.with(|bill| (bill.premium, bill.year) = (pb::Premium::Resident.into(), year))).await;
+
+    let summary = async |issuer: &str, number: &str| {
+        let bill = platform.bill(issuer, number).await.expect("a bill").value;
+        let payments: Vec<&str> = bill.payments.iter().map(|payment| payment.amount.as_str()).collect();
+        format!("{} {} {} {payments:?}", bill.revision, bill.aid, bill.recovered)
+    };
+    assert_eq!(summary(HOSPITAL, "S/1").await, r#"3 300.00 20.00 ["300.00", "100.00"]"#);
+    assert_eq!(summary(HOSPITAL, "S/3").await, "2 0.00 0.00 []");
+    assert_eq!(summary("41", "S/1").await, r#"4 400.00 0.00 ["400.00"]"#);
+    assert!(matches!(platform.bill("41", "S/2").await, Err(Error::Absent { .. })));
+    for stranger in ["gateway/32", "province/32", "agency/320500", &format!("platform:{FATHER}")] {
+        for issuer in [HOSPITAL, "41"] {
+            let found = fixture.reader(stranger).bill(issuer, "S/1").await;
+            assert!(matches!(found, Err(Error::Rejected { .. })), "{stranger}: {found:?}");
+        }
+    }
+    fixture.cluster.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_platform_lists_its_own_refusals_and_a_dry_run_at_an_unknown_institution_is_counted() {
+    let fixture = Fixture::new().await;
+    bind(&fixture.cluster, yuan("50.00")).await;
+    let platform = fixture.reader("gateway/41");
+    let hospital = platform.acting_as(Caller::institution(HOSPITAL));
+    let refused = hospital.revise_bill("S1", 1, FATHER, yuan("60.00")).exact().send().await;
+    assert!(matches!(refused, Ok(Outcome::Refused(_))), "{refused:?}");
+    fixture.cluster.done(hospital.revise_bill("S1", 2, FATHER, yuan("60.00"))).await;
+
+    let list = async |name: &str| {
+        let request = pb::ListDecisionsRequest { name: name.into(), refused: true, ..Default::default() };
+        QueryClient::new(platform.channel())
+            .list_decisions(request)
+            .await
+            .map(|page| page.into_inner().decisions)
+    };
+    let [refusal] = &list("gateway/41").await.expect("a page")[..] else { panic!("not one refusal") };
+    assert_eq!(refusal.reason(), Reason::NotCovered);
+    let call = refusal.transaction.clone().and_then(|transaction| transaction.call);
+    assert!(matches!(call, Some(Call::ReviseBill(pb::ReviseBill { revision: 1, .. }))), "{call:?}");
+    for other in ["gateway/32", "province/41", "staff/41/li.na"] {
+        assert_eq!(list(other).await.expect_err("not its own").code(), tonic::Code::PermissionDenied);
+    }
+
+    let unknown = platform.acting_as(Caller::institution("P41010099999"));
+    let forecast = unknown.revise_bill("S2", 1, FATHER, yuan("1.00")).forecast().await;
+    assert!(matches!(forecast.expect("an answer").value, Outcome::Refused(_)));
+    let metrics = get_secure(&fixture.nation, &fixture.cluster.node, "/metrics", "").await.body;
+    for line in [r#"institutions_total{province="41"} 1"#, r#"institutions_total{province="32"} 0"#] {
+        assert!(metrics.contains(line), "{line} is not in {metrics}");
+    }
+    fixture.cluster.node.shutdown().await;
+}
