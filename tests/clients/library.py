@@ -11,7 +11,6 @@ and else the machine's own.
 
 import contextlib
 import datetime
-import hashlib
 import http.client
 import json
 import os
@@ -49,12 +48,13 @@ THEIRS = [
             for part in ("aop", "beans", "context", "core", "expression", "test", "web", "web.servlet")
         ),
         *(f"jackson-{part}" for part in ("annotations", "core", "databind")),
-        *("commons-logging", "servlet-api", "mockito-core", "byte-buddy", "byte-buddy-agent", "objenesis"),
+        *("commons-logging", "servlet-api", "mockito-core", "byte-buddy", "byte-buddy-agent", "objenesis", "h2"),
     )
 ]
 JAVAC = ["javac", *(f"-J{flag}" for flag in QUICK), "-proc:none", "-d", "classes"]
 LINT = ["-Xlint:all,-options,-path,-classfile", "-Werror"]
 HOSPITAL, PATIENT = "H41010000001", "6f9619ff-8b86-4011-b42d-00c04fc96400"
+FATHER, DAUGHTER = "6f9619ff-8b86-4011-b42d-00c04fc96471", "6f9619ff-8b86-4011-b42d-00c04fc96472"
 NODES, RESTORED = [11000001, 32000001, 41000001, 44000001, 65000001], 11000002
 BILLS = 60
 PIN = "271828"
@@ -149,7 +149,7 @@ def certify(folder: str, *names: str) -> None:
 
 
 def form() -> list[Node]:
-    """Makes all certificates and the cluster, and gives the patient money."""
+    """Makes all certificates and the cluster, and gives the patient money and the father a donor."""
     run(GONGJI, "cert", "ca")
     certify("revoked", f"institution/{HOSPITAL}")
     run(GONGJI, "cert", "revoke", f"institution/{HOSPITAL}")
@@ -162,9 +162,10 @@ def form() -> list[Node]:
         certify(str(number), f"node/{number}")
         shutil.copy("ca/ca.crl", str(number))
     nodes = [start(number, "--new") for number in NODES]
-    os.environ.update(GONGJI_ADDR=addresses(nodes), GONGJI_CERTS="hospital", PATIENT=PATIENT)
+    os.environ.update(GONGJI_ADDR=addresses(nodes), GONGJI_CERTS="hospital", PATIENT=PATIENT, FATHER=FATHER)
     gongji("cluster", "init", *(f"--voter={node.number}={node.peers},{node.clients}" for node in nodes))
     hospital = {"institution": HOSPITAL, "kind": "INSTITUTION_KIND_HOSPITAL", "area": "410100", "wallet_open": True}
+    family = {"donor": DAUGHTER, "beneficiary": FATHER, "kinship": "KINSHIP_PARENT"}
     calls: list[tuple[object, str, object]] = [
         ({"national": {}}, "register_province", {"province": "41", "kinship": "KINSHIP_SCOPE_WIDE"}),
         ({"national": {}}, "register_area", {"area": "410100"}),
@@ -173,11 +174,18 @@ def form() -> list[Node]:
         ({"province": "41"}, "enrol_person", {"person": PATIENT, "insurance": "INSURANCE_EMPLOYEE", "area": "410100"}),
         ({"province": "41"}, "credit_account", {"person": PATIENT, "amount": "10000.00", "period": today()[:7]}),
         ({"person": PATIENT}, "activate_wallet", {"person": PATIENT}),
+        ({"province": "41"}, "enrol_person", {"person": FATHER, "insurance": "INSURANCE_RESIDENT", "area": "410100"}),
+        ({"province": "41"}, "enrol_person", {"person": DAUGHTER, "insurance": "INSURANCE_EMPLOYEE", "area": "410100"}),
+        ({"province": "41"}, "credit_account", {"person": DAUGHTER, "amount": "2000.00", "period": today()[:7]}),
+        ({"person": DAUGHTER}, "activate_wallet", {"person": DAUGHTER}),
+        ({"person": DAUGHTER}, "propose_relation", family),
     ]
     # With their ids, the lines may be sent again.
     prefix = "{}-{}-7000-8000-".format(*re.findall(".{4,8}", f"{int(time.time() * 1000):012x}"))
     lines = [{"request_id": f"{prefix}{n:012}", "caller": who, verb: it} for n, (who, verb, it) in enumerate(calls)]
-    gongji("submit", text="\n".join(map(json.dumps, lines)))
+    relation = re.findall(r'"relation":"([\d-]+)"', gongji("submit", text="\n".join(map(json.dumps, lines))))[-1]
+    quota = {"caller": {"person": DAUGHTER}, "set_quota": {"relation": relation, "amount": "2000.00"}}
+    gongji("submit", text=json.dumps(quota | {"request_id": f"{prefix}{len(calls):012}"}))
     return nodes
 
 
@@ -323,7 +331,7 @@ def check_faults(java: list[str], nodes: list[Node], earlier: int) -> int:
     feed = Program(*java, "Scenes", "follow", earlier + BILLS, GONGJI_ADDR=addresses([frozen, leader, *others]))
     followed = list(iter(feed.line, "open"))
     pay = Program(*java, "Pay", HOSPITAL, GONGJI_ADDR=addresses([leader, frozen, *others]))
-    bills = [f"B-{n} {PATIENT} {n + 1}.00" for n in range(BILLS)]
+    bills = [f"B-{n} {FATHER} {n + 1}.00" for n in range(BILLS)]
     answers = []
     for bill in bills[:10]:
         pay.tell(bill)
@@ -336,20 +344,17 @@ def check_faults(java: list[str], nodes: list[Node], earlier: int) -> int:
         node.process.send_signal(signal.SIGSTOP)
     for bill in bills[10:]:
         pay.tell(bill)
-    while not Path("B-10.request").exists():
-        assert pay.process.poll() is None
-        time.sleep(0.01)
-    time.sleep(0.3)
+    time.sleep(0.5)
     leader.process.kill()
     for node in others[:2]:
         node.process.send_signal(signal.SIGCONT)
     answers += [pay.line() for _ in bills[10:]]
     pay.end()
-    assert all(re.fullmatch(r"DONE \S+, cash 0\.00", answer) for answer in answers), answers
 
-    # After a crash, the program sends what it has stored.
+    # After a crash, the program sends the same revisions under new request ids.
     os.environ["GONGJI_ADDR"] = addresses(others)
-    assert run(*java, "Pay", HOSPITAL, text="\n".join(bills)).splitlines() == answers
+    for said in (answers, run(*java, "Pay", HOSPITAL, text="\n".join(bills)).splitlines()):
+        assert [re.sub(r" \S+,", "", answer) for answer in said] == [f"DONE aid {n + 1}.00" for n in range(BILLS)], said
     rows = run(*java, "Scenes", "days", *sorted({first_day, today()})).splitlines()
     assert [row for row in rows if row.startswith("B-")] == [f"B-{n} {n + 1}.00" for n in range(BILLS)], rows
 
@@ -388,50 +393,7 @@ def check_device(java: list[str]) -> None:
     print("a key that cannot leave its token connects and seals", flush=True)
 
 
-def check_platform(java: list[str], demo: dict[str, str]) -> None:
-    """Kills Platform.java after each step of each message. The next start must agree with the ledger."""
-    patient, stranger = demo["PATIENT"], PATIENT
-    books: dict[str, str] = {}
-
-    def serve(*lines: str) -> tuple[set[str], list[str]]:
-        said = run(*java, "Crashes", HOSPITAL, today(), text="\n".join(lines), **demo).splitlines()
-        assert said[: len(books)] == [f"{bill} {aid} {aid}" for bill, aid in sorted(books.items())], said
-        # The demo has paid other bills.
-        return set(re.findall(r"PF-\w+", said[len(books)])), said[len(books) + 1 :]
-
-    # Only the third step commits. The next start takes back what the others have done.
-    for step in (1, 2, 3):
-        assert serve(f"settle PF-{step} {patient} 7.00 kill-{step}") == (set(), [])
-        books[f"PF-{step}"] = "7.00" if step == 3 else "0.00"
-    for aid in ("5.00", "0.00", "7.00"):
-        for step in (1, 2, 3):
-            assert serve(f"change PF-3 - {aid} kill-{step}") == (set(), [])
-        books["PF-3"] = aid
-    like_an_id = "410100202701020001"
-    script = {
-        f"settle PF-4 {patient} 7.00 lost-request": "answered after 2",
-        f"settle PF-5 {patient} 7.00 lost-answer": "answered after 3",
-        f"settle PF-6 {patient} 7.00 timer": "overtaken",
-        "change PF-3 - 2.00 lost-request": "answered after 2",
-        "change PF-3 - 6.00 lost-answer": "refused after 2",
-        "change PF-3 - 900000.00 -": "refused after 2",
-        f"premium PF-7 {patient} 3.00 -": "answered after 3",
-        f"settle {like_an_id} {patient} 1.00 -": "answered after 3",
-        # Without donors, the platform's own commit is the only step.
-        f"settle PF-8 {stranger} 7.00 -": "answered after 1",
-        "change PF-8 - 0.00 -": "answered after 1",
-    }
-    assert (said := serve(*script)) == (set(), list(script.values())), said
-    books |= {f"PF-{number}": "0.00" for number in (4, 5, 6, 8)} | {"PF-3": "2.00", "PF-7": "3.00"}
-    books["sha256:" + hashlib.sha256(like_an_id.encode()).hexdigest()[:32]] = "1.00"
-    assert serve() == (set(), [])
-    Path("settlements/PF-3").unlink()
-    del books["PF-3"]
-    assert serve() == ({"PF-3"}, [])
-    print("the example of a platform agrees with the ledger after 12 kills and four unknown outcomes", flush=True)
-
-
-def check_first_payment(java: list[str]) -> None:
+def check_first_payment() -> None:
     """Runs the first payment of the pages in the demo, with the variables that it asks to export."""
     demo = Program(GONGJI, "demo", TMPDIR=os.getcwd())
     exported: dict[str, str] = {}
@@ -439,8 +401,7 @@ def check_first_payment(java: list[str]) -> None:
         exported.update(re.findall(r"^export (\w+)=(.*)", line))
     Path("client").symlink_to(ROOT / "client")
     said = shell(example("javac "), **exported)
-    assert re.fullmatch(r"DONE \S+, cash 0\.00", said.splitlines()[-1]), said
-    check_platform(java, exported)
+    assert re.fullmatch(r"DONE \S+, aid 98\.60", said.splitlines()[-1]), said
     demo.process.send_signal(signal.SIGINT)
     demo.process.wait()
     print("the first example of the pages pays in the demo", flush=True)
@@ -501,7 +462,7 @@ def main() -> None:
             unused_examples.update(examples())
             build()
         check_pages()
-        programs = [HERE / f"{name}.java" for name in ("Scenes", "Device", "Persons", "Verbs", "Crashes")]
+        programs = [HERE / f"{name}.java" for name in ("Scenes", "Device", "Persons", "Verbs")]
         run(*JAVAC, *LINT, "--release", "8", "-cp", JAR, *LIBRARY.glob("examples/*.java"), *programs)
         check_jar(java)
         try:
@@ -515,7 +476,7 @@ def main() -> None:
                 node.process.kill()
             check_restore_and_seals(java, last)
             check_old_cluster(java, nodes)
-            check_first_payment(java)
+            check_first_payment()
             assert not unused_examples, f"no test runs these examples: {unused_examples}"
         finally:
             for process in started:

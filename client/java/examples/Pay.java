@@ -8,12 +8,10 @@ public class Pay {
         try (Client ledger = Client.of(System.getenv("GONGJI_ADDR"), certificates)) {
             Client hospital = ledger.actingAs(Callers.institution(args[0])).within(java.time.Duration.ofMinutes(2));
             for (java.util.Scanner bills = new java.util.Scanner(System.in); bills.hasNext(); ) {
-                Settle settle = Settle.newBuilder().setInstitution(args[0])
+                ReviseBill first = ReviseBill.newBuilder().setRevision(1)
                     .setBill(bills.next()).setBeneficiary(bills.next()).setAmount(bills.next()).build();
-                Path stored = Paths.get(settle.getBill() + ".request");
-                if (!Files.exists(stored)) Files.write(stored, hospital.prepare(settle).toByteArray());
-                Answer answer = hospital.submit(Transaction.parseFrom(Files.readAllBytes(stored)));
-                System.out.println(answer + answer.getEvent(Settled.class).map(paid -> ", cash " + paid.getCash()).orElse(""));
+                Answer answer = hospital.submit(hospital.prepare(first));
+                System.out.println(answer + answer.getEvent(BillRevised.class).map(bill -> ", aid " + bill.getAid()).orElse(""));
             }
         }
     }

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import gongji.client.*;
 import gongji.client.jackson.LedgerModule;
 import gongji.v1.*;
+import java.math.BigDecimal;
 import java.nio.file.*;
 import java.security.*;
 import java.util.*;
@@ -25,10 +26,20 @@ import org.springframework.web.bind.annotation.*;
 public class Page {
     static void verbs(Client hospital, String day) throws Exception {
         Transaction payment = hospital.prepare(Scenes.settle("5.00", "page").toBuilder().setBill("B-page").build());
-        Settled paid = hospital.submit(payment).getEvent(Settled.class).get();
-        // page: Refund.newBuilder
-        Scenes.expect(Answer.Outcome.DONE, forecast);
-        Scenes.expect(Answer.Outcome.DONE, hospital.submit(refund));
+        Scenes.expect(Answer.Outcome.DONE, hospital.submit(payment));
+        // page: GetBillRequest
+        Scenes.same("5.00", bill.getPayments(0).getAmount());
+    }
+
+    static void platform(Client ownNode, Client ledger, String patient) throws Exception {
+        org.h2.jdbcx.JdbcDataSource pool = new org.h2.jdbcx.JdbcDataSource();
+        pool.setURL("jdbc:h2:mem:page");
+        try (java.sql.Connection transaction = pool.getConnection()) {
+            for (String statement : Platform.SCHEMA) transaction.createStatement().execute(statement);
+            transaction.setAutoCommit(false);
+            // page: new Platform
+            Scenes.same(new BigDecimal("300.00"), aid);
+        }
     }
 
     /** Begins behind a restore, and has enough after its first events. */
@@ -106,6 +117,7 @@ public class Page {
             verbs(hospital, arguments[1]);
             feed(hospital, Long.parseLong(arguments[0]));
             spring(hospital);
+            platform(hospital, hospital, System.getenv("FATHER"));
         }
         fake();
         device(arguments[2].toCharArray(), Paths.get("authority"));
