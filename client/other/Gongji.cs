@@ -131,43 +131,31 @@ public class Gongji {
             return new Answer((int)((HttpWebResponse)response).StatusCode, body.ReadToEnd());
     }
 
-    /// Writes a transaction. Store the text with the bill before you send it. It must never change.
-    static string Transaction(string id, string hospital, string call) {
-        var text = "{'request_id':'" + id + "','caller':{'institution':'" + hospital + "'}," + call + "}";
-        return text.Replace('\'', '"');
-    }
-
     public static void Main(string[] arguments) {
         var ledger = new Gongji(arguments[0], Environment.GetEnvironmentVariable("GONGJI_CERTS"));
-        string patient = arguments[1], hospital = arguments[2];
-        Func<string, string> bill = amount => "{'beneficiary':'" + patient + "','institution':'" + hospital
-            + "','amount':'" + amount + "','bill':'" + ledger.NewId() + "'}";
+        string patient = arguments[1], hospital = arguments[2], bill = ledger.NewId();
+        // Writes a revision of a bill. The highest one counts. docs/platform.md says when to send which.
+        Func<int, string, bool, string> revision = (number, amount, exact) => ("{'request_id':'" + ledger.NewId()
+            + "','caller':{'institution':'" + hospital + "'},'revise_bill':{'bill':'" + bill + "','revision':" + number
+            + ",'beneficiary':'" + patient + "','amount':'" + amount + "','exact':" + (exact ? "true" : "false") + "}}")
+            .Replace('\'', '"');
 
-        // 1. Pay. The patient pays the cash at the counter.
-        var payment = Transaction(ledger.NewId(), hospital, "'settle':" + bill("98.60"));
-        var answer = ledger.Submit(payment);
+        // 1. Ask relatives to pay a bill. The patient pays the rest at the counter.
+        var answer = ledger.Submit(revision(1, "98.60", false));
         switch (answer.Outcome) {
-            case Outcome.Done: Console.WriteLine("pay: done, cash " + answer.Field("cash")); break;
+            case Outcome.Done: Console.WriteLine("pay: done, aid " + answer.Field("aid")); break;
             case Outcome.Refused: Console.WriteLine("pay: refused, " + answer.Field("zh")); break;
             default: Console.WriteLine("pay: " + answer.Outcome + " " + answer.Text); break;
         }
 
-        // 2. The reply was lost, or your program has crashed. Send the stored text again: it is paid only once.
-        Console.WriteLine("lost reply: " + ledger.Submit(payment).Outcome);
+        // 2. The reply was lost, or your program has crashed. Send the revision again: it counts only once.
+        Console.WriteLine("lost reply: " + ledger.Submit(revision(1, "98.60", false)).Outcome);
 
-        // 3. Hold money when the treatment begins, and confirm the final amount at its end.
-        answer = ledger.Submit(Transaction(ledger.NewId(), hospital, "'authorise_spend':" + bill("50.00")));
-        if (answer.Outcome == Outcome.Done) {
-            var confirm = "'confirm_spend':{'hold':'" + answer.Field("hold") + "','amount':'42.00'}";
-            answer = ledger.Submit(Transaction(ledger.NewId(), hospital, confirm));
-        }
-        Console.WriteLine("hold and confirm: " + answer.Outcome);
+        // 3. Refund a part. A higher revision names the aid that remains.
+        Console.WriteLine("refund: " + ledger.Submit(revision(2, "42.00", true)).Outcome);
 
-        // 4. Reverse a payment that you no longer want. You need not know if it was done.
-        var unwanted = ledger.NewId();
-        ledger.Submit(Transaction(unwanted, hospital, "'settle':" + bill("10.00")));
-        answer = ledger.Submit(Transaction(ledger.NewId(), hospital, "'reverse':{'original':'" + unwanted + "'}"));
-        Console.WriteLine("reverse: " + answer.Outcome);
+        // 4. Cancel the bill. You need not know what became of its earlier revisions.
+        Console.WriteLine("cancel: " + ledger.Submit(revision(3, "0.00", true)).Outcome);
 
         // 5. Compare a day with your own books.
         var day = DateTime.UtcNow.AddHours(8).ToString("yyyy-MM-dd");

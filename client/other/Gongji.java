@@ -158,45 +158,36 @@ public class Gongji {
         return context.getSocketFactory();
     }
 
-    /** Writes a transaction. Store the text with the bill before you send it. It must never change. */
-    private static String transaction(String id, String hospital, String call) {
-        String text = "{'request_id':'" + id + "','caller':{'institution':'" + hospital + "'}," + call + "}";
+    /** Writes a revision of a bill. The highest one counts. docs/platform.md says when to send which. */
+    private String revision(String hospital, String bill, int number, String patient, String amount, boolean exact) throws Exception {
+        String text = "{'request_id':'" + newId() + "','caller':{'institution':'" + hospital + "'},'revise_bill':{'bill':'" + bill
+            + "','revision':" + number + ",'beneficiary':'" + patient + "','amount':'" + amount + "','exact':" + exact + "}}";
         return text.replace('\'', '"');
     }
 
     public static void main(String[] arguments) throws Exception {
         Gongji ledger = new Gongji(arguments[0], System.getenv("GONGJI_CERTS"));
-        String patient = arguments[1], hospital = arguments[2];
-        String bill = "{'beneficiary':'" + patient + "','institution':'" + hospital + "','amount':'%s','bill':'%s'}";
+        String patient = arguments[1], hospital = arguments[2], bill = ledger.newId();
 
-        // 1. Pay. The patient pays the cash at the counter.
-        String call = "'settle':" + String.format(bill, "98.60", ledger.newId());
-        String payment = transaction(ledger.newId(), hospital, call);
-        Answer answer = ledger.submit(payment);
+        // 1. Ask relatives to pay a bill. The patient pays the rest at the counter.
+        Answer answer = ledger.submit(ledger.revision(hospital, bill, 1, patient, "98.60", false));
         switch (answer.outcome()) {
-            case DONE: System.out.println("pay: DONE, cash " + answer.field("cash")); break;
+            case DONE: System.out.println("pay: DONE, aid " + answer.field("aid")); break;
             case REFUSED: System.out.println("pay: REFUSED, " + answer.field("zh")); break;
             default: System.out.println("pay: " + answer.outcome() + " " + answer.text);
         }
 
-        // 2. The reply was lost, or your program has crashed. Send the stored text again: it is paid only once.
-        System.out.println("lost reply: " + ledger.submit(payment).outcome());
+        // 2. The reply was lost, or your program has crashed. Send the revision again: it counts only once.
+        answer = ledger.submit(ledger.revision(hospital, bill, 1, patient, "98.60", false));
+        System.out.println("lost reply: " + answer.outcome());
 
-        // 3. Hold money when the treatment begins, and confirm the final amount at its end.
-        call = "'authorise_spend':" + String.format(bill, "50.00", ledger.newId());
-        answer = ledger.submit(transaction(ledger.newId(), hospital, call));
-        if (answer.outcome() == Outcome.DONE) {
-            call = "'confirm_spend':{'hold':'" + answer.field("hold") + "','amount':'42.00'}";
-            answer = ledger.submit(transaction(ledger.newId(), hospital, call));
-        }
-        System.out.println("hold and confirm: " + answer.outcome());
+        // 3. Refund a part. A higher revision names the aid that remains.
+        answer = ledger.submit(ledger.revision(hospital, bill, 2, patient, "42.00", true));
+        System.out.println("refund: " + answer.outcome());
 
-        // 4. Reverse a payment that you no longer want. You need not know if it was done.
-        String unwanted = ledger.newId();
-        call = "'settle':" + String.format(bill, "10.00", ledger.newId());
-        ledger.submit(transaction(unwanted, hospital, call));
-        answer = ledger.submit(transaction(ledger.newId(), hospital, "'reverse':{'original':'" + unwanted + "'}"));
-        System.out.println("reverse: " + answer.outcome());
+        // 4. Cancel the bill. You need not know what became of its earlier revisions.
+        answer = ledger.submit(ledger.revision(hospital, bill, 3, patient, "0.00", true));
+        System.out.println("cancel: " + answer.outcome());
 
         // 5. Compare a day with your own books.
         answer = ledger.get("/v1/institutions/" + hospital + "/days/" + LocalDate.now(ZoneOffset.ofHours(8)));

@@ -162,51 +162,40 @@ begin
   Result := Field(Ask('/v1/request-id', '', '"request_id":"'), 'request_id');
 end;
 
-{ Writes a transaction. Store the text with the bill before you send it. It must never change. }
-function Transaction(const Id, Hospital, Call: string): string;
-begin
-  Result := '{"request_id":"' + Id + '","caller":{"institution":"' + Hospital + '"},' + Call + '}';
-end;
-
 procedure Samples(const Addresses, Patient, Hospital: string);
-const
-  Bill = '{"beneficiary":"%s","institution":"%s","amount":"%s","bill":"%s"}';
 var
-  Payment, Call, Unwanted: string;
+  Bill: string;
   Answer: TAnswer;
+
+  { Writes a revision of a bill. The highest one counts. docs/platform.md says when to send which. }
+  function Revision(Number: Integer; const Amount: string; Exact: Boolean): string;
+  begin
+    Result := Format('{"request_id":"%s","caller":{"institution":"%s"},"revise_bill":' +
+      '{"bill":"%s","revision":%d,"beneficiary":"%s","amount":"%s","exact":%s}}',
+      [NewId, Hospital, Bill, Number, Patient, Amount, BoolToStr(Exact, 'true', 'false')]);
+  end;
+
 begin
   Nodes := Addresses.Split(',');
+  Bill := NewId;
 
-  { 1. Pay. The patient pays the cash at the counter. }
-  Call := '"settle":' + Format(Bill, [Patient, Hospital, '98.60', NewId]);
-  Payment := Transaction(NewId, Hospital, Call);
-  Answer := Submit(Payment);
+  { 1. Ask relatives to pay a bill. The patient pays the rest at the counter. }
+  Answer := Submit(Revision(1, '98.60', False));
   case Outcome(Answer) of
-    Done: WriteLn('pay: Done, cash ', Field(Answer, 'cash'));
+    Done: WriteLn('pay: Done, aid ', Field(Answer, 'aid'));
     Refused: WriteLn('pay: Refused, ', Field(Answer, 'zh'));
   else
     WriteLn('pay: ', Outcome(Answer), ' ', Answer.Text);
   end;
 
-  { 2. The reply was lost, or your program has crashed. Send the stored text again: it is paid only once. }
-  WriteLn('lost reply: ', Outcome(Submit(Payment)));
+  { 2. The reply was lost, or your program has crashed. Send the revision again: it counts only once. }
+  WriteLn('lost reply: ', Outcome(Submit(Revision(1, '98.60', False))));
 
-  { 3. Hold money when the treatment begins, and confirm the final amount at its end. }
-  Call := '"authorise_spend":' + Format(Bill, [Patient, Hospital, '50.00', NewId]);
-  Answer := Submit(Transaction(NewId, Hospital, Call));
-  if Outcome(Answer) = Done then
-  begin
-    Call := '"confirm_spend":{"hold":"' + Field(Answer, 'hold') + '","amount":"42.00"}';
-    Answer := Submit(Transaction(NewId, Hospital, Call));
-  end;
-  WriteLn('hold and confirm: ', Outcome(Answer));
+  { 3. Refund a part. A higher revision names the aid that remains. }
+  WriteLn('refund: ', Outcome(Submit(Revision(2, '42.00', True))));
 
-  { 4. Reverse a payment that you no longer want. You need not know if it was done. }
-  Unwanted := NewId;
-  Call := '"settle":' + Format(Bill, [Patient, Hospital, '10.00', NewId]);
-  Submit(Transaction(Unwanted, Hospital, Call));
-  Answer := Submit(Transaction(NewId, Hospital, '"reverse":{"original":"' + Unwanted + '"}'));
-  WriteLn('reverse: ', Outcome(Answer));
+  { 4. Cancel the bill. You need not know what became of its earlier revisions. }
+  WriteLn('cancel: ', Outcome(Submit(Revision(3, '0.00', True))));
 
   { 5. Compare a day with your own books. The clock of this computer shows Chinese time. }
   Answer := Ask('/v1/institutions/' + Hospital + '/days/' + FormatDateTime('yyyy-mm-dd', Now));

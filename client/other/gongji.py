@@ -94,39 +94,30 @@ class Ledger:
 
 
 def samples(ledger, patient, hospital):
-    def transaction(**call):
-        # Store this text with the bill before you send it. It must never change.
-        return json.dumps({"request_id": ledger.new_id(), "caller": {"institution": hospital}, **call})
+    bill = ledger.new_id()
 
-    def bill(amount):
-        return {"beneficiary": patient, "institution": hospital, "amount": amount, "bill": ledger.new_id()}
+    def revision(number, amount, exact):
+        """Writes a revision of a bill. The highest one counts. docs/platform.md says when to send which."""
+        call = {"bill": bill, "revision": number, "beneficiary": patient, "amount": amount, "exact": exact}
+        return json.dumps({"request_id": ledger.new_id(), "caller": {"institution": hospital}, "revise_bill": call})
 
-    # 1. Pay. The patient pays the cash at the counter.
-    payment = transaction(settle=bill("98.60"))
-    found, answer = ledger.submit(payment)
+    # 1. Ask relatives to pay a bill. The patient pays the rest at the counter.
+    found, answer = ledger.submit(revision(1, "98.60", False))
     if found == DONE:
-        print("pay: done, cash", json.loads(answer)["result"]["events"][0]["settled"]["cash"])
+        print("pay: done, aid", json.loads(answer)["result"]["events"][-1]["bill_revised"]["aid"])
     elif found == REFUSED:
         print("pay: refused,", json.loads(answer)["result"]["reason_text"]["zh"])
     else:
         print("pay:", found, answer)
 
-    # 2. The reply was lost, or your program has crashed. Send the stored text again: it is paid only once.
-    found, answer = ledger.submit(payment)
-    print("lost reply:", found)
+    # 2. The reply was lost, or your program has crashed. Send the revision again: it counts only once.
+    print("lost reply:", ledger.submit(revision(1, "98.60", False))[0])
 
-    # 3. Hold money when the treatment begins, and confirm the final amount at its end.
-    found, answer = ledger.submit(transaction(authorise_spend=bill("50.00")))
-    if found == DONE:
-        hold = json.loads(answer)["result"]["events"][0]["spend_authorised"]["hold"]
-        found, answer = ledger.submit(transaction(confirm_spend={"hold": hold, "amount": "42.00"}))
-    print("hold and confirm:", found)
+    # 3. Refund a part. A higher revision names the aid that remains.
+    print("refund:", ledger.submit(revision(2, "42.00", True))[0])
 
-    # 4. Reverse a payment that you no longer want. You need not know if it was done.
-    unwanted = transaction(settle=bill("10.00"))
-    ledger.submit(unwanted)
-    found, answer = ledger.submit(transaction(reverse={"original": json.loads(unwanted)["request_id"]}))
-    print("reverse:", found)
+    # 4. Cancel the bill. You need not know what became of its earlier revisions.
+    print("cancel:", ledger.submit(revision(3, "0.00", True))[0])
 
     # 5. Compare a day with your own books.
     today = datetime.datetime.now(datetime.timezone(datetime.timedelta(hours=8))).date()

@@ -66,40 +66,32 @@ new_id() {
 }
 
 samples() { # PATIENT HOSPITAL
-  # Writes a transaction. Store the text with the bill before you send it. It must never change.
-  transaction() { # CALL [ID]
-    echo "{\"request_id\":\"${2:-$(new_id)}\",\"caller\":{\"institution\":\"$hospital\"},$1}"
+  # Writes a revision of a bill. The highest one counts. docs/platform.md says when to send which.
+  revision() { # NUMBER AMOUNT EXACT
+    call="\"bill\":\"$bill\",\"revision\":$1,\"beneficiary\":\"$patient\",\"amount\":\"$2\",\"exact\":$3"
+    echo "{\"request_id\":\"$(new_id)\",\"caller\":{\"institution\":\"$hospital\"},\"revise_bill\":{$call}}"
   }
-  bill() { # AMOUNT
-    echo "{\"beneficiary\":\"$patient\",\"institution\":\"$hospital\",\"amount\":\"$1\",\"bill\":\"$(new_id)\"}"
-  }
-  patient=$1 hospital=$2
+  patient=$1 hospital=$2 bill=$(new_id)
 
-  # 1. Pay. The patient pays the cash at the counter.
-  payment=$(transaction "\"settle\":$(bill 98.60)")
-  submit "$payment"
+  # 1. Ask relatives to pay a bill. The patient pays the rest at the counter.
+  submit "$(revision 1 98.60 false)"
   case $outcome in
-    done) echo "pay: done, cash $(field cash)" ;;
+    done) echo "pay: done, aid $(field aid)" ;;
     refused) echo "pay: refused, $(field zh)" ;;
     *) echo "pay: $outcome $answer" ;;
   esac
 
-  # 2. The reply was lost, or your program has crashed. Send the stored text again: it is paid only once.
-  submit "$payment"
+  # 2. The reply was lost, or your program has crashed. Send the revision again: it counts only once.
+  submit "$(revision 1 98.60 false)"
   echo "lost reply: $outcome"
 
-  # 3. Hold money when the treatment begins, and confirm the final amount at its end.
-  submit "$(transaction "\"authorise_spend\":$(bill 50.00)")"
-  if [ "$outcome" = done ]; then
-    submit "$(transaction "\"confirm_spend\":{\"hold\":\"$(field hold)\",\"amount\":\"42.00\"}")"
-  fi
-  echo "hold and confirm: $outcome"
+  # 3. Refund a part. A higher revision names the aid that remains.
+  submit "$(revision 2 42.00 true)"
+  echo "refund: $outcome"
 
-  # 4. Reverse a payment that you no longer want. You need not know if it was done.
-  unwanted=$(new_id)
-  submit "$(transaction "\"settle\":$(bill 10.00)" "$unwanted")"
-  submit "$(transaction "\"reverse\":{\"original\":\"$unwanted\"}")"
-  echo "reverse: $outcome"
+  # 4. Cancel the bill. You need not know what became of its earlier revisions.
+  submit "$(revision 3 0.00 true)"
+  echo "cancel: $outcome"
 
   # 5. Compare a day with your own books.
   ask "/v1/institutions/$hospital/days/$(TZ=UTC-8 date +%F)"

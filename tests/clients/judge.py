@@ -148,7 +148,7 @@ def check_memory(name, language, certs):
     assert failed == {texts[0]}, f"the node that fails has got {failed}"
 
 
-def check_bills(name, language, ledger, patient, url):
+def check_bills(name, language, ledger, patient, father, url):
     """Pays, and reverses some payments. Returns the sums that must stand in the ledger, by their references."""
     expected = {}
     with Driver(language, url) as driver:
@@ -165,9 +165,9 @@ def check_bills(name, language, ledger, patient, url):
                 outcomes.append(send(ledger.new_id(), reverse={"original": id}))
                 expected[reference].append("-" + amount)
             assert {outcome.lower() for outcome in outcomes} == {"done"}, f"{reference}: {outcomes}"
-    ran = subprocess.run([*language.samples, url, patient, HOSPITAL], stdout=subprocess.PIPE, stderr=log(language),
+    ran = subprocess.run([*language.samples, url, father, HOSPITAL], stdout=subprocess.PIPE, stderr=log(language),
                          encoding="utf-8", timeout=120)
-    for line in ("pay: done, cash 0.00", "lost reply: done", "hold and confirm: done", "reverse: done", "day: "):
+    for line in ("pay: done, aid 98.60", "lost reply: done", "refund: done", "cancel: done", "day: "):
         assert line in ran.stdout.lower(), f"the samples print no {line!r}:\n{ran.stdout[:2000]}"
     return expected
 
@@ -202,7 +202,7 @@ def check_day(name, language, gateway):
 
 
 def start_demo(seed):
-    """Starts `gongji demo`. Returns the process, the address of a node, the certificates, and the gateway."""
+    """Starts `gongji demo`. Returns the process, the address of a node, the certificates, a patient, and the gateway."""
     program = os.environ.get("GONGJI_TEST_BIN")
     command = [program] if program else ["cargo", "run", "--quiet", "--"]
     demo = subprocess.Popen([*command, "demo", "--gateway", "--lang", "en", "--seed", str(seed)], cwd=HERE.parents[1],
@@ -213,7 +213,7 @@ def start_demo(seed):
         if "curl -s http" in line:
             find = lambda pattern: re.search(pattern, said).group(1)
             address = "https://" + find("GONGJI_ADDR=([^,\n]+)")
-            return demo, address, find("GONGJI_CERTS=(.+)"), find("curl -s (http\\S+)")
+            return demo, address, find("GONGJI_CERTS=(.+)"), find("PATIENT=(.+)"), find("curl -s (http\\S+)")
     sys.exit(f"the demo has ended:\n{said[-3000:]}")
 
 
@@ -246,7 +246,7 @@ def main():
     names = asked.languages or list(LANGUAGES)
     print(f"seed {asked.seed}; replay: tests/clients/judge.py --seed {asked.seed} {' '.join(names)}", flush=True)
     languages = {name: LANGUAGES[name] for name in names if installed(name, LANGUAGES[name])}
-    demo, node, certs, gateway = start_demo(asked.seed)
+    demo, node, certs, father, gateway = start_demo(asked.seed)
     try:
         prepare(certs)
         ledger = gongji.Ledger(node, certs)
@@ -273,7 +273,7 @@ def main():
                 assert found == gongji.DONE, answer
             check_meanings(language, certs)
             check_memory(name, language, certs)
-            expected = check_bills(name, language, ledger, patient, proxy.url)
+            expected = check_bills(name, language, ledger, patient, father, proxy.url)
             standing = collections.defaultdict(list)
             for day in {first_day, str(china_time().date())}:
                 for row in ledger.get(f"/v1/institutions/{HOSPITAL}/days/{day}")["rows"]:

@@ -216,7 +216,7 @@ test('the page on HTTP pays from the same book, and refunds to it', async contex
   context.after(() => rmSync(cwd, { recursive: true }));
   const said = execSync(`set -eu\n${[...blocks].map(block => block[1]).join('')}`, { cwd, env: demo.env, encoding: 'utf8' });
   assert.equal(said.match(/OUTCOME_DONE/g)?.length, 3, said);
-  assert.match(said, /"cash":"0.00"/);
+  assert.match(said, /"aid":"98.60"/);
   await newest('book', 'Terminal', 'give back', '98.60');
   assert.deepEqual(wrong, []);
   await close();

@@ -17,17 +17,14 @@
 //! his.accept_relation(relation).send().await?.done()?;
 //! hers.set_quota(relation, "500.00".parse()?).send().await?.done()?;
 //!
-//! // He pays at a hospital. The request id exists before anything is sent, so write it down first.
+//! // He pays at a hospital. The highest revision of a bill counts, however often it is sent.
 //! let hospital = client.acting_as(Caller::institution("H41010000001"));
-//! let payment = hospital.settle(father, "H41010000001", "98.60".parse()?).all_or_nothing();
-//! println!("request {}", payment.request_id());
+//! let payment = hospital.revise_bill("S2027010500001", 1, father, "98.60".parse()?);
 //! match payment.send().await? {
-//!     Outcome::Done(receipt) => println!("paid, at log index {}", receipt.index),
-//!     // Only a request that is sent again can get this outcome.
-//!     Outcome::Reversed { by, .. } => println!("it was paid, and later reversed at {by}"),
+//!     Outcome::Done(receipt) => println!("{:?}", receipt.bill_revised()),
 //!     Outcome::Refused(no) => println!("{}: {}", no.zh(), no.text().hint_zh),
-//!     // The reply was lost. Send the same call again, which never pays twice, or reverse it.
-//!     Outcome::Unknown(id) => println!("{id}: {:?}", payment.send().await?),
+//!     // The reply was lost. Take cash, and send revision 2 with the amount 0 until it is answered.
+//!     _ => println!("no aid"),
 //! }
 //! # Ok(())
 //! # }
