@@ -231,9 +231,9 @@ impl TestLedger {
         self.send(suspension.transaction()).await.map(drop)
     }
 
-    /// Lets a pharmacy take a part of a patient's quota.
+    /// Lets a pharmacy take a part of a patient's quota. It is in another province, so the platform's day lacks it.
     pub async fn pay_elsewhere(&self, case: Case) -> Result<(), CliError> {
-        let pharmacy = self.acting_as(Caller::institution(workload::pharmacy(self.place.area)));
+        let pharmacy = self.acting_as(Caller::institution(workload::pharmacy(self.place.donors_area())));
         let bill =
             pharmacy.revise_bill("elsewhere", 1, case.patient(), PAID_ELSEWHERE.parse().expect("an amount"));
         self.send(bill.transaction()).await.map(drop)
