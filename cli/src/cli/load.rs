@@ -169,7 +169,10 @@ pub async fn run(command: LoadCommand) -> Result<Exit, CliError> {
         LoadCommand::Persons { args, ids_out, .. } => {
             load::<PersonRow>(&args, Options { ids_out, ..Options::default() }).await
         }
-        LoadCommand::Institutions { args } => load::<InstitutionRow>(&args, Options::default()).await,
+        // Every load compares all rows with the ledger, which may have changed since the same file was loaded.
+        LoadCommand::Institutions { args } => {
+            load::<InstitutionRow>(&LoadArgs { restart: true, ..args }, Options::default()).await
+        }
         LoadCommand::Conflicts(args) => conflicts::run(&args).await,
         LoadCommand::Balances { args, sum, allow_credited } => {
             load::<BalanceRow>(&args, Options { sum, allow_credited, ..Options::default() }).await

@@ -214,6 +214,10 @@ impl BookRows {
         self.table.advance().map_err(|error| self.book.read_error(row_limit::explain(error, above)))
     }
 
+    pub(crate) fn written_at(&self) -> Option<SystemTime> {
+        self.book.written_at()
+    }
+
     /// The line of the current row, from 1.
     pub fn line(&self) -> u64 {
         self.table.line()

@@ -9,6 +9,7 @@ use client::{Reason, v1};
 use runtime::CliError;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow::{self, Break, Continue};
+use std::time::Duration;
 
 /// The words for an institution that takes payments, and for one that does not.
 const STATUSES: &[(bool, &[&str])] = &[
@@ -18,6 +19,9 @@ const STATUSES: &[(bool, &[&str])] = &[
 /// The provinces that are one city.
 const MUNICIPALITIES: [u64; 4] = [11, 12, 31, 50];
 
+/// The age from which an export may be yesterday's, and so changes no institution that the ledger has.
+const MAX_AGE: Duration = Duration::from_hours(20);
+
 /// A designated institution.
 pub struct InstitutionRow {
     code: String,
@@ -25,6 +29,7 @@ pub struct InstitutionRow {
     place: String,
     /// None if the file does not say.
     is_open: Option<bool>,
+    is_outdated: bool,
 }
 
 impl ReadRow for InstitutionRow {
@@ -43,7 +48,9 @@ impl ReadRow for InstitutionRow {
             rows.value(column, || tr!("the six digits of a pooling area, such as 320500"), parse_area)?;
         let status = rows.has("status").then(|| rows.word("status", || tr!("normal or stopped"), STATUSES));
         let is_open = if is_void(rows)? { Some(false) } else { status.transpose()? };
-        Ok(InstitutionRow { code, place, is_open: is_open.or(rows.has("vali_flag").then_some(true)) })
+        let is_open = is_open.or(rows.has("vali_flag").then_some(true));
+        let age = rows.exported_at()?.or(rows.written_at()).and_then(|time| time.elapsed().ok());
+        Ok(InstitutionRow { code, place, is_open, is_outdated: age > Some(MAX_AGE) })
     }
 
     fn key(&self) -> u128 {
@@ -110,10 +117,18 @@ impl InstitutionRow {
             )));
         };
         let wallet_open = self.is_open.or(known.map(|known| known.wallet_open)).unwrap_or(true);
+        // One that has moved and ended is stopped where the ledger has it.
+        let stays = known.filter(|known| !wallet_open || area.pool.as_ref() == Some(&known.area));
+        let area = stays.map_or(&area.area, |known| &known.area);
         if let Some(known) = known {
-            let is_same_area = known.area == area.area || area.pool.as_ref() == Some(&known.area);
-            if is_same_area && known.wallet_open == wallet_open {
+            if known.area == *area && known.wallet_open == wallet_open {
                 return Break(Verdict::AlreadyPresent(self.code.clone()));
+            }
+            if self.is_outdated {
+                return Break(Verdict::Rejected(tr!(
+                    "it differs from the ledger, and this export is more than {} hours old: load a new one",
+                    MAX_AGE.as_secs() / 3_600
+                )));
             }
             // Opening the code would end the succession.
             if let Some(successor) = &known.successor {
@@ -130,7 +145,7 @@ impl InstitutionRow {
         Continue(Call::RegisterInstitution(v1::RegisterInstitution {
             institution: self.code.clone(),
             kind: known.map_or(kind.into(), |known| known.kind),
-            area: area.area.clone(),
+            area: area.clone(),
             wallet_open,
         }))
     }

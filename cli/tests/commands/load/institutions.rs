@@ -4,6 +4,8 @@ use super::{check_reasons, counts};
 use crate::program::Secured;
 use client::{Caller, v1};
 use serde_json::{Value, json};
+use std::fs::File;
+use std::time::{Duration, SystemTime};
 
 const HEADINGS: &str = "定点医药机构编号,定点医药机构名称,医保区划,状态\n";
 
@@ -62,5 +64,25 @@ async fn a_list_of_many_pages_has_each_institution_once() {
         listed.as_array().expect("a list").iter().filter_map(|row| row[0].as_str()).collect();
     listed.sort_unstable();
     assert_eq!(listed, codes);
+    secured.cluster.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_institution_that_has_ended_is_stopped_whatever_was_loaded_before_or_after() {
+    let secured = Secured::with_areas().await;
+    let open = "institution,area,status\nP32010000002,320100,normal\n";
+    let moved_and_ended = "institution,area,status\nP32010000002,320500,终止\n";
+    secured.load_institutions("1.csv", open, 0).await;
+    assert_eq!(counts(&secured.load_institutions("2.csv", moved_and_ended, 0).await), [1, 0, 0]);
+
+    let yesterday = SystemTime::now() - Duration::from_hours(24);
+    let path = secured.path("1.csv");
+    File::open(&path).and_then(|file| file.set_modified(yesterday)).expect("a file");
+    let report = secured.run("32", &["load", "institutions", &path, "-o", "json"]).await.json(3);
+    check_reasons(&report, &["hours old"]);
+    assert_eq!(secured.institutions().await, json!([["P32010000002", "320100", false]]));
+
+    secured.load_institutions("copy.csv", open, 0).await;
+    assert_eq!(counts(&secured.load_institutions("2.csv", moved_and_ended, 0).await), [1, 0, 0]);
     secured.cluster.node.shutdown().await;
 }
