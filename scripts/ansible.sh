@@ -6,7 +6,7 @@ cd "$(dirname "$0")/.."
 PATH=$PWD/target/ansible/bin:$PATH
 export LC_ALL=C.UTF-8
 { [ -x target/ansible/bin/pip ] || python3 -m venv target/ansible; } &&
-  pip install --quiet --disable-pip-version-check ansible-core==2.19.15 ansible-lint==26.11.0 || exit 77
+  pip install --quiet --disable-pip-version-check ansible-core==2.19.15 ansible-lint==27.1.0 || exit 77
 [ "${1:-}" = --lint ] || exit 0
 
 folder=$(mktemp -d)

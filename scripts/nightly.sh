@@ -96,7 +96,6 @@ part package 0 scripts/package-test.sh
 part deploy 0 tests/deploy/run.sh restore
 part deploy-upgrade 0 tests/deploy/run.sh upgrade
 part package-demo 0 scripts/package-demo.sh
-part oldest-rust 0 scripts/oldest-rust.sh
 part install 0 scripts/install-test.sh
 for what in "${skipped[@]}"; do echo "$what"; done
 for one in "${failed[@]}"; do

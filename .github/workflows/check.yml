@@ -31,7 +31,7 @@ jobs:
           ${{ fromJSON((github.event_name == 'schedule' || inputs.nightly) && '[
             "sim chaos power power-lie clients console",
             "storage fuzz laws keepers year hung-readers autopilot books country",
-            "tests published builds upgrade mutants oldest-rust",
+            "tests published builds upgrade mutants",
             "package deploy deploy-upgrade package-demo install"
           ]' || '[
             "format patches lint ansible dependencies workflow vectors alerts clippy",
@@ -46,7 +46,7 @@ jobs:
     # The scripts install Debian's packages. Power cuts, full disks and network namespaces need a privileged root.
     container:
       # The counts of the step `instructions` are those of this compiler.
-      image: rust:1.95.0-bookworm
+      image: rust:1.100.1-bookworm
       options: --privileged --init --volume /dev:/dev
     steps:
       - uses: actions/checkout@v4
@@ -55,7 +55,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-node@v4
         with:
-          node-version: lts/*
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

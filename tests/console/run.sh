@@ -4,7 +4,7 @@
 # no Chromium. With a file of this folder as its argument, it runs only that one in the browser.
 set -eu
 cd "$(dirname "$0")"
-command -v node npm >/dev/null || { echo "needs Node.js 20.19 or later, with npm"; exit 77; }
+command -v node npm >/dev/null || { echo "needs Node.js 26 or later, with npm"; exit 77; }
 node --test files.test.mjs search.test.mjs
 # The headless shell has the same engine, and needs less processor time for a page.
 for name in chromium-headless-shell chromium chromium-browser google-chrome; do

@@ -29,19 +29,19 @@ TODAY = HERE / "today"
 TOOLS = ROOT / "target/published"
 PACKAGES = [
     "openapi-python-client==0.29.1",
-    "openapi-generator-cli==7.26.0",
+    "openapi-generator-cli==7.29.0",
     "pydantic==2.14.4",
     "python-dateutil==2.9.0.post0",
     "schemathesis==4.32.5",
     "hypothesis==6.179.0",
-    "urllib3==2.7.0",
+    "urllib3==2.8.1",
 ]
 NODE_PACKAGES = [
     "openapi-typescript@7.13.0",
     "openapi-fetch@0.17.0",
     "typescript@5.9.3",
-    "undici@6.29.2",
-    "@types/node@20",
+    "undici@8.14.1",
+    "@types/node@26",
 ]
 JARS = [f"/usr/share/java/{name}.jar" for name in ("gson", "jsr305", "geronimo-annotation-1.3-spec")]
 

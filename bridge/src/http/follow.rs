@@ -112,7 +112,7 @@ impl Bridge {
 
     /// Asks the book once a second whether it answers.
     async fn poll_book(self) {
-        for count in 1_u64.. {
+        for count in 1..=u64::MAX {
             let mut result = self.book.probe().await;
             self.monitor.state.lock().database_up = result.is_ok();
             if count % RELOAD_PROBES == 0 {

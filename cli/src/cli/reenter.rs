@@ -121,7 +121,7 @@ pub async fn run(args: ReenterArgs) -> Result<Exit, CliError> {
     }
     match args.output {
         Output::Json => print_json(&report),
-        _ => print(&report, count, Some(&*province).filter(|_| !has_reported), args.dry_run),
+        _ => print(&report, count, (!has_reported).then_some(&*province), args.dry_run),
     }
     Ok(if report.differences.is_empty() { Exit::Done } else { Exit::Differs })
 }

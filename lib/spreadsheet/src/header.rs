@@ -14,7 +14,7 @@ pub const HEAD_BYTES: u64 = 64 << 10;
 /// The number of rows among which the header must lie.
 const MAX_HEAD_ROWS: usize = 50;
 /// The characters that may separate cells.
-const DELIMITERS: [u8; 3] = [b',', b'\t', b';'];
+const DELIMITERS: [u8; 3] = *b",\t;";
 const READ_BUFFER_BYTES: usize = 256 << 10;
 
 /// The header of a table.

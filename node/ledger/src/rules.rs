@@ -374,7 +374,7 @@ pub(crate) fn ensure_none(reasons: &[Option<Refusal>]) -> RuleResult<()> {
 
 /// The result of a rule with one event.
 fn done(event: Event) -> RuleResult {
-    Ok(Events::from_buf([event]))
+    Ok(Events::from([event]))
 }
 
 /// The record of an area whose settings can be changed. Refuses if it is not registered, or has been merged.

@@ -61,7 +61,7 @@ impl LastTime {
         let possible = 1..=now.plus_ms(MAX_AHEAD_MS).0;
         let better =
             |known| (possible.contains(&at) && (at > known || !possible.contains(&known))).then_some(at);
-        if self.at_ms.fetch_update(Ordering::Relaxed, Ordering::Relaxed, better).is_ok()
+        if self.at_ms.try_update(Ordering::Relaxed, Ordering::Relaxed, better).is_ok()
             && let Err(error) = fs::write(&self.file, at.to_string())
         {
             tracing::warn!(%error, file = %self.file.display(), "the time of the last backup is not written");

@@ -255,7 +255,7 @@ impl Extension {
         let mut levels = Vec::new();
         for end in ends {
             let hashes = [&end[..], &added].concat();
-            added = hashes.chunks_exact(TILE_HASHES).map(root_of_tile).collect();
+            added = hashes.as_chunks::<TILE_HASHES>().0.iter().map(|tile| root_of_tile(tile)).collect();
             levels.push(hashes);
         }
         Some(Extension { size: size + leaves.len() as u64, levels })

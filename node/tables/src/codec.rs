@@ -118,14 +118,19 @@ pub mod raw {
     /// Reads the bytes.
     pub fn deserialize<'de, D: Deserializer<'de>, const N: usize>(
         deserializer: D,
-    ) -> Result<SmallVec<[u8; N]>, D::Error> {
-        Vec::deserialize(deserializer).map(|bytes| SmallVec::from_slice(&bytes))
+    ) -> Result<SmallVec<u8, N>, D::Error> {
+        Vec::deserialize(deserializer).map(|bytes| SmallVec::from(bytes.as_slice()))
     }
 }
 
 /// Decodes a list that is not a `Vec`. Its own decoder would allocate memory for as many items as
 /// the bytes claim.
-pub fn list<'de, L: Default + Extend<T>, T: Deserialize<'de>, D: Deserializer<'de>>(
+pub fn list<
+    'de,
+    L: Default + Extend<T> + IntoIterator<Item = T>,
+    T: Deserialize<'de>,
+    D: Deserializer<'de>,
+>(
     deserializer: D,
 ) -> Result<L, D::Error> {
     struct Items<L, T>(L, PhantomData<T>);

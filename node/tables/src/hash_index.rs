@@ -10,7 +10,7 @@ use smallvec::SmallVec;
 pub const PREFETCH_WIDTH: usize = 32;
 
 /// A vector with an item for each of [`PREFETCH_WIDTH`] transactions.
-pub type PrefetchVec<T> = SmallVec<[T; PREFETCH_WIDTH]>;
+pub type PrefetchVec<T> = SmallVec<T, PREFETCH_WIDTH>;
 
 /// The number of shards of an index. Each grows alone, so no log entry has to wait while millions of keys are rehashed.
 const DEFAULT_SHARDS: usize = 64;

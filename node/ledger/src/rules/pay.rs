@@ -62,7 +62,7 @@ pub(crate) struct Plan {
     /// True if the own account pays before the quotas.
     pub own_first: bool,
     /// The donors' parts, in the order of deduction.
-    pub parts: SmallVec<[PlannedLeg; 2]>,
+    pub parts: SmallVec<PlannedLeg, 2>,
     /// The part that is left for cash.
     pub cash: Fen,
     /// Relations with money that were skipped while something was left to pay.
@@ -226,7 +226,7 @@ struct Shortfall {
     reason: Refusal,
 }
 
-type Shortfalls = SmallVec<[Shortfall; 4]>;
+type Shortfalls = SmallVec<Shortfall, 4>;
 
 /// Plans the legs, in the beneficiary's order of deduction. Relations that have money but may not pay go to
 /// [`Plan::skipped`]. If the payee's area is closed, these are all donors of other provinces.

@@ -191,7 +191,7 @@ pub(super) fn leg_refunded(state: &State, record: &PaymentRecord, part: &RefundP
 struct Split {
     cash: Fen,
     /// The leg that was deducted last comes first.
-    legs: SmallVec<[LegShare; 2]>,
+    legs: SmallVec<LegShare, 2>,
     own: Fen,
 }
 

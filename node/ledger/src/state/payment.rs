@@ -39,7 +39,7 @@ pub struct PaymentRecord {
     pub own: OwnPart,
     /// The donors' parts, in the order of deduction.
     #[serde(deserialize_with = "codec::list")]
-    pub legs: SmallVec<[Leg; 1]>,
+    pub legs: SmallVec<Leg, 1>,
     /// The part that was paid in cash.
     pub cash: Fen,
     /// The cash that was refunded.

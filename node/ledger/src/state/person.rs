@@ -44,7 +44,7 @@ pub struct PersonRecord {
     pub account: Option<Account>,
     /// The beneficiary's active relations, in the order of deduction.
     #[serde(deserialize_with = "codec::list")]
-    pub donors: SmallVec<[RelationNo; 4]>,
+    pub donors: SmallVec<RelationNo, 4>,
     /// The heads of the person's histories.
     pub last: Last,
     /// The last change of the person's areas, from `level::MOVE_HISTORY` on.

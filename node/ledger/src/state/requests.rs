@@ -53,7 +53,7 @@ pub struct RequestRecord {
     pub reversed_by: Option<Box<Position>>,
     /// The encoded outcome. Few outcomes are ever read again.
     #[serde(with = "codec::raw")]
-    outcome: SmallVec<[u8; INLINE_OUTCOME_BYTES]>,
+    outcome: SmallVec<u8, INLINE_OUTCOME_BYTES>,
 }
 
 impl RequestRecord {
@@ -67,7 +67,7 @@ impl RequestRecord {
     ) -> RequestRecord {
         buffer.clear();
         codec::append(outcome, buffer);
-        RequestRecord { fingerprint, position, at, reversed_by: None, outcome: SmallVec::from_slice(buffer) }
+        RequestRecord { fingerprint, position, at, reversed_by: None, outcome: SmallVec::from(&buffer[..]) }
     }
 
     /// True while this answer counts. That ends one window after the decision and after the

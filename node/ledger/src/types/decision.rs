@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
 /// The events of a transaction. Most transactions have one, which is stored inline without an allocation.
-pub type Events = SmallVec<[Event; 1]>;
+pub type Events = SmallVec<Event, 1>;
 
 /// The answer to a transaction.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -22,18 +22,15 @@ impl Digest {
 
     /// The digest with these bytes.
     pub fn from_bytes(bytes: &[u8; 32]) -> Digest {
-        let mut lanes = [0; 4];
-        for (lane, bytes) in lanes.iter_mut().zip(bytes.chunks_exact(8)) {
-            *lane = u64::from_le_bytes(bytes.try_into().expect("each chunk has eight bytes"));
-        }
-        Digest(lanes)
+        let (lanes, _) = bytes.as_chunks();
+        Digest(core::array::from_fn(|lane| u64::from_le_bytes(lanes[lane])))
     }
 
     /// The digest as 32 bytes.
     pub fn bytes(self) -> [u8; 32] {
         let mut bytes = [0; 32];
-        for (chunk, lane) in bytes.chunks_exact_mut(8).zip(self.0) {
-            chunk.copy_from_slice(&lane.to_le_bytes());
+        for (chunk, lane) in bytes.as_chunks_mut().0.iter_mut().zip(self.0) {
+            *chunk = lane.to_le_bytes();
         }
         bytes
     }

@@ -24,7 +24,7 @@ use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
 /// The donors' parts of a payment or a refund. Most have one, which is stored inline without an allocation.
-pub type Legs<T> = SmallVec<[T; 1]>;
+pub type Legs<T> = SmallVec<T, 1>;
 
 /// One thing that happened. Fields have a comment only where their names do not say enough.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
