@@ -80,7 +80,7 @@ step_cluster() {
   join 4 &
   "$size" load "$GONGJI_ADDR" "$persons" 1500 "${DURATION:-600}"
   wait $!
-  while "$gongji" status | grep --quiet 'digest at'; do sleep 1; done
+  while "$gongji" status | grep 'digest at' >/dev/null; do sleep 1; done
   for process in "${processes[@]}"; do grep VmHWM "/proc/$process/status"; done
 }
 

@@ -114,7 +114,7 @@ renumber() {
 }
 renumber 11
 refused 11 deploy 'no other is founded'
-cp -r host11.4/srv/backup host11.1/srv/
+cp -R host11.4/srv/backup host11.1/srv/
 on 11.1 chown -R gongji /srv/backup
 on 11.1 sh -c "$(in_manual 'sudo -u gongji gongji restore')"
 play 11 deploy

@@ -71,7 +71,7 @@ refused() { # office, playbook, reason
   grep -q "$3" said || fail "$(tail -n 40 said)"
 }
 is_unchanged() { ! grep 'changed=[1-9]' said || fail "$(grep -B 3 '^changed' said)"; }
-has_quota() { gongji query relation "$RELATION" -o json | grep -q "\"unused\":\"$(printf %d.%02d $(($1 / 100)) $(($1 % 100)))\""; }
+has_quota() { gongji query relation "$RELATION" -o json | grep "\"unused\":\"$(printf %d.%02d $(($1 / 100)) $(($1 % 100)))\"" >/dev/null; }
 has_spent() { [ "$(curl --silent --noproxy '*' http://10.0.32.9:8080/spent)" = "$1" ]; }
 pay() { "$source/tests/deploy/parties.py" pay "$1" >>paid; }
 # The first run may have begun before the last payment.

@@ -82,7 +82,7 @@ for host in 32.{1..3}; do ! runs_old_program "$host" || fail "host $host runs an
 [ "$(settings)" = "$before" ] || fail "the settings have changed"
 
 step "renew all certificates, and revoke the former ones"
-cp -r 32/certificates former
+cp -R 32/certificates former
 follow 32 'gongji cert sign-batch' --ca ../ca
 play 32 renew
 while read -r file name _; do
