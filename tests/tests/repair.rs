@@ -125,8 +125,8 @@ fn each_voter_has_another_damaged_part_and_its_readers_wait_for_it() {
     run(async |seed| {
         let mut scenario = idle_scenario(seed).await;
         for node_index in 0..3 {
-            // One of two bytes lies in a part, not between two.
-            for next in [0, 40] {
+            // One of these bytes lies in a part, not between two.
+            for next in [0, 17, 40] {
                 flip_in(&scenario.cluster, node_index, "gen-1/parts/", |length| {
                     length * (node_index as u64 + 1) / 4 + next
                 });
@@ -200,7 +200,7 @@ fn a_cluster_with_damage_in_every_directory_is_recovered_from_all_of_them() {
         .map(str::to_owned)
         .to_vec();
         for node_index in 0..3 {
-            for next in [0, 40] {
+            for next in [0, 17, 40] {
                 flip_in(cluster, node_index, "gen-1/parts/", |length| {
                     length * (node_index as u64 + 1) / 4 + next
                 });
