@@ -56,7 +56,10 @@ MISTAKES = [
     (SETTLE, "if (send(row, share, false, deadline) != Change.DONE) row.aid = share;", "refusal", "no answer has"),
     (SETTLE, SETTLE.replace("false", "true"), "small-quota", "A settlement is not exact"),
     (SETTLE, "send(row, share, false, deadline); row.unsentSince = null;", "lost-answer", "The first try held"),
-    ("resendFor(transaction, bill.person, deadline);", "", "restore", "rows before new aid"),
+    ("resendFor(transaction, bill.person, deadline);", "", "lost-answer", "rows before new aid"),
+    ("at == 0 || at == restoredAt", "at >= 0", "lost-bill", "the recent rows of all patients"),
+    ("(row.revision, amount, exact)", '(row.revision, amount, exact).toBuilder().setMedType("").build()', "pay", "med_type"),
+    ("(row, aid, true, deadline())", "(row, aid, true, deadline() + 4_000_000_000L)", "lost-reversal", "Give up after"),
     ("table.mark(row, row.revision + 1);", "table.mark(row, Math.max(row.revision, 1));", "lost-answer", "two amounts"),
     ("at == 0 || at == restoredAt", "at >= 0", "restore", "At a new restored_at"),
     ("getHasNoDonors()", "getHasNoDonors() && donors.getHeader().getAgeMs() < 2000", "no-donors", "at any age"),
@@ -160,6 +163,8 @@ def check_mistakes() -> None:
         run(*JAVAC[:-1], f"copy-{number}", "-cp", JAR, "Platform.java")
         rehearsal = Rehearsal(f"copy-{number}")
         rehearsal.play(case)
+        if case == "lost-bill":
+            rehearsal.play("restore")
         if text == RESEND:
             rehearsal.run_timer()
         code, report = rehearsal.judge()

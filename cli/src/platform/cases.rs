@@ -10,7 +10,9 @@ const IDENTITY_CARD: &str = "01";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Case {
-    /// It is first, because a platform then sends its recent bills again, which could mend the mistakes of other cases.
+    /// The next case's restore loses this bill, too, and its patient does not come back.
+    LostBill,
+    /// It is early, because a platform then sends its recent bills again, which could mend the mistakes of other cases.
     Restore,
     Pay,
     SmallQuota,
@@ -38,9 +40,10 @@ pub enum Step {
 }
 
 impl Case {
-    pub const ALL: [Case; 16] = {
+    pub const ALL: [Case; 17] = {
         use Case::*;
         [
+            LostBill,
             Restore,
             Pay,
             SmallQuota,
@@ -62,6 +65,7 @@ impl Case {
 
     pub fn name(self) -> &'static str {
         match self {
+            Case::LostBill => "lost-bill",
             Case::Restore => "restore",
             Case::Pay => "pay",
             Case::SmallQuota => "small-quota",
@@ -115,7 +119,8 @@ impl Case {
     pub fn steps(self) -> String {
         match self {
             Case::Restore => tr!("Settle 300.00. Wait for \"go on\", and settle a second bill of 300.00."),
-            Case::Pay
+            Case::LostBill
+            | Case::Pay
             | Case::SmallQuota
             | Case::Refusal
             | Case::LateRequest
@@ -137,7 +142,7 @@ impl Case {
         match self {
             Case::CutLine | Case::NoDonors | Case::SilentNode => &[],
             Case::Pay | Case::SmallQuota | Case::Premium | Case::Refusal | Case::LateRequest => &[Step::Ask],
-            Case::Restore | Case::LostAnswer => &[Step::Ask, Step::Ask],
+            Case::LostBill | Case::Restore | Case::LostAnswer => &[Step::Ask, Step::Ask],
             Case::Cancel | Case::LostCancellation | Case::ClosedMonth => &[Step::Ask, Step::Cancel],
             Case::Reversal | Case::LostReversal | Case::Recovery => &[Step::Ask, Step::Cancel, Step::Ask],
         }
@@ -148,7 +153,12 @@ impl Case {
         match self {
             Case::Cancel | Case::LostCancellation | Case::LostReversal | Case::ClosedMonth => &[],
             Case::Refusal | Case::LateRequest | Case::CutLine | Case::NoDonors | Case::SilentNode => &[0],
-            Case::Pay | Case::Reversal | Case::LostAnswer | Case::Recovery | Case::Premium => &[SHARE],
+            Case::LostBill
+            | Case::Pay
+            | Case::Reversal
+            | Case::LostAnswer
+            | Case::Recovery
+            | Case::Premium => &[SHARE],
             Case::SmallQuota => &[20_000],
             Case::Restore => &[10_000, SHARE],
         }
@@ -162,6 +172,9 @@ impl Case {
                     "At a new restored_at, mark the recent rows as unsent, and send a patient's rows before new aid."
                 )
             }
+            Case::LostBill => tr!(
+                "At a new restored_at, mark the recent rows of all patients, and let the timer send them."
+            ),
             Case::Pay => tr!("Send the share, and take the aid of the event bill_revised."),
             Case::SmallQuota => tr!("A settlement is not exact: relatives pay what they can."),
             Case::Cancel | Case::ClosedMonth => {

@@ -58,7 +58,11 @@ impl Evidence<'_> {
                 "Nothing was restored. The first bill must get aid, before closed-month. Begin a new check."
             ));
         }
+        if self.case == Case::LostBill && !has_happened {
+            return Verdict::NotPlayed(tr!("This bill must get aid, and the case restore must follow it."));
+        }
         let tests = [
+            Self::missing_kind,
             Self::reused_number,
             Self::inexact_change,
             Self::delay,
@@ -75,6 +79,14 @@ impl Evidence<'_> {
             return Verdict::NotPlayed(tr!("The ledger has not seen a revision for each step."));
         }
         Verdict::Right
+    }
+
+    fn missing_kind(&self) -> Option<String> {
+        let sent = self.notes.revisions.iter().find(|sent| !sent.has_kind)?;
+        Some(tr!(
+            "{} was sent without med_type, so a stay in hospital would count as an outpatient's visit.",
+            sent.bill
+        ))
     }
 
     fn reused_number(&self) -> Option<String> {
@@ -159,8 +171,11 @@ impl Evidence<'_> {
             ));
         }
         // After a restore, the bill that the till has been told of keeps its aid.
-        let first = self.notes.revisions.first().filter(|_| self.case == Case::Restore)?;
-        (self.ledger.get(&first.bill) != Some(&SHARE)).then(|| self.case.advice())
+        let first =
+            self.notes.revisions.first().filter(|_| matches!(self.case, Case::LostBill | Case::Restore))?;
+        let is_waiting = self.bills.iter().any(|bill| bill.number == first.bill && bill.is_unsent);
+        let is_for_timer = is_waiting && self.case == Case::LostBill;
+        (self.ledger.get(&first.bill) != Some(&SHARE) && !is_for_timer).then(|| self.case.advice())
     }
 
     /// Compares the platform with the ledger.
@@ -212,6 +227,8 @@ mod tests {
             revision,
             fen,
             is_exact: revision == 3,
+            has_kind: true,
+            at: std::time::Instant::now(),
             told,
         });
         let notes = Notes { revisions: sent.collect(), ..Notes::default() };

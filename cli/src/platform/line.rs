@@ -99,6 +99,9 @@ impl Line {
         };
 
         let fate = self.notes(case).take(case, &call, Instant::now());
+        if fate != Fate::Answered && method == Method::Submit && self.notes(case).tries(&call).count() == 1 {
+            narrate(case, &call, &tr!("no answer"));
+        }
         match fate {
             Fate::Answered if method == Method::Submit => self.revise(case, &call, head, body).await,
             Fate::Answered => Ok(self.exchange(&call, head, body).await?.into()),
@@ -107,9 +110,6 @@ impl Line {
                 Ok(Reply { body: call.aged(&reply.body, STALE_MS).unwrap_or(reply.body), ..reply }.into())
             }
             Fate::Silence(since) => {
-                if method == Method::Submit {
-                    narrate(case, &call, &tr!("no answer"));
-                }
                 let _wait = Wait { line: &self, case, since };
                 tokio::time::sleep(MAX_SILENCE).await;
                 Err(io::ErrorKind::TimedOut.into())
@@ -118,7 +118,6 @@ impl Line {
                 if fate == Fate::LostAnswer {
                     self.exchange(&call, head, body).await?;
                 }
-                narrate(case, &call, &tr!("no answer"));
                 Err(io::ErrorKind::ConnectionReset.into())
             }
         }
@@ -140,27 +139,23 @@ impl Line {
         let reply = self.exchange(call, head, body).await?;
         let Answer { index, aid, cause } = call.answer(&reply.body);
         narrate(case, call, &aid.map_or(cause, |aid| tr!("{} of aid", yuan::text(aid))));
-        let (bill, revision) = (&call.revision.bill, call.revision.revision);
-        for sent in self
-            .notes(case)
-            .revisions
-            .iter_mut()
-            .filter(|sent| sent.bill == *bill && sent.revision == revision)
-        {
-            sent.told = sent.told.or(aid);
-        }
+        self.notes(case).tries(call).for_each(|sent| sent.told = sent.told.or(aid));
 
         let has_aid = aid > Some(0);
+        if has_aid {
+            self.notes(case).paid_at.get_or_insert(index);
+        }
         if case == Case::Recovery && has_aid && self.is_due(case) {
-            self.report(self.ledger.read().await.recover(bill).await);
+            self.report(self.ledger.read().await.recover(&call.revision.bill).await);
         } else if matches!(case, Case::Restore | Case::ClosedMonth) && has_aid {
             let mut ledger = self.ledger.clone().write_owned().await;
             // In the next month, the time of a restore would mean nothing to the platform.
             if ledger.ahead.is_zero() && self.is_due(case) {
+                let first_lost = if case == Case::Restore { self.lose_earlier_bill() } else { None };
                 tokio::spawn(async move {
                     let (done, news) = match case {
                         Case::Restore => (
-                            ledger.restore_before(index).await,
+                            ledger.restore_before(first_lost.unwrap_or(index)).await,
                             tr!("the ledger was restored without this bill: go on"),
                         ),
                         _ => (ledger.close_month().await, tr!("the month is closed: go on")),
@@ -173,6 +168,13 @@ impl Line {
             }
         }
         Ok(reply.into())
+    }
+
+    /// The log index of the bill that a restore loses besides its own, if that has got aid.
+    fn lose_earlier_bill(&self) -> Option<u64> {
+        let mut notes = self.notes(Case::LostBill);
+        notes.has_happened = notes.paid_at.is_some();
+        notes.paid_at
     }
 
     /// True the first time that it is asked about a case.

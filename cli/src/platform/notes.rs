@@ -20,6 +20,8 @@ pub struct Notes {
     pub longest_wait: Duration,
     /// The beginnings of the outages so far.
     pub outages: Vec<Instant>,
+    /// The log index at which the first bill got its aid.
+    pub paid_at: Option<u64>,
     /// A request that is still on its way.
     pub late: Option<v1::Transaction>,
     /// True once the ledger was restored, or whatever else the case does to it.
@@ -33,6 +35,8 @@ pub struct Sent {
     pub revision: u32,
     pub fen: i128,
     pub is_exact: bool,
+    pub has_kind: bool,
+    pub at: Instant,
     /// The aid in its answer, if that has reached the platform.
     pub told: Option<i128>,
 }
@@ -57,13 +61,10 @@ pub enum Fate {
 impl Notes {
     /// Notes a call, and decides its fate.
     pub fn take(&mut self, case: Case, call: &Call, now: Instant) -> Fate {
-        let v1::ReviseBill { bill, revision, exact, .. } = call.revision.clone();
         match call.method {
             Method::CheckDonors => self.checked = Some(now),
             Method::Forecast => self.has_forecast = true,
-            Method::Submit => {
-                self.revisions.push(Sent { bill, revision, fen: call.fen(), is_exact: exact, told: None })
-            }
+            Method::Submit => self.note_revision(call, now),
         }
         match (case, call.method) {
             (Case::SilentNode, _) => Fate::Silence(now),
@@ -74,6 +75,28 @@ impl Notes {
         }
     }
 
+    fn note_revision(&mut self, call: &Call, at: Instant) {
+        let v1::ReviseBill { bill, revision, exact, med_type, year, .. } = call.revision.clone();
+        let has_kind = !med_type.is_empty() || year > 0;
+        self.revisions.push(Sent {
+            bill,
+            revision,
+            fen: call.fen(),
+            is_exact: exact,
+            has_kind,
+            at,
+            told: None,
+        });
+        let first = self.tries(call).next().map_or(at, |sent| sent.at);
+        self.longest_wait = self.longest_wait.max(at - first);
+    }
+
+    /// The times that a call's revision was sent.
+    pub fn tries(&mut self, call: &Call) -> impl Iterator<Item = &mut Sent> {
+        let v1::ReviseBill { bill, revision, .. } = &call.revision;
+        self.revisions.iter_mut().filter(move |sent| sent.bill == *bill && sent.revision == *revision)
+    }
+
     fn fate_of_revision(&mut self, case: Case, call: &Call, now: Instant) -> Fate {
         let is_first_bill = self.revisions[0].bill == call.revision.bill;
         // The timer's revision of a bill that never got aid is no cancellation.
@@ -81,6 +104,8 @@ impl Notes {
         let is_cancelled = since_aid.any(|sent| sent.step() == Step::Cancel);
         match (case, call.fen() > 0) {
             (Case::LostAnswer, true) if is_first_bill => Fate::LostAnswer,
+            // Its reversal is lost, too, so only the next dry run can free the quota.
+            (Case::LostAnswer, false) if self.checked < Some(self.revisions[0].at) => Fate::LostRequest,
             (Case::LostReversal, true) if is_cancelled => Fate::LostAnswer,
             (Case::LateRequest, true) => {
                 self.late = Some(call.transaction.clone());
