@@ -34,6 +34,7 @@ mod aliases;
 mod application;
 mod balances;
 mod booking;
+mod by_party;
 mod case;
 mod clearing;
 mod entry;
@@ -65,6 +66,8 @@ pub use account_stop::Suspensions;
 pub use aliases::AliasRecord;
 pub use application::{ApplicationRecord, ApplicationState};
 pub use booking::{Areas, Booked, BookingName, BookingRecord, MoveRecord};
+use by_party::PartyKey;
+pub use by_party::Selection;
 pub use case::{CaseRecord, CaseState, PortabilityRecord};
 pub(crate) use clearing::min_of;
 pub use clearing::{
@@ -295,8 +298,7 @@ pub struct State {
     pub(crate) applications_by_relation: KeySet<(RelationNo, ApplicationNo)>,
     /// Persons by the times at which their retentions end.
     pub(crate) retentions_by_end: KeySet<(Stamp, PersonNo)>,
-    // Only queries read the following indexes. No older program can have written a record that belongs in
-    // them, so the keys that such a program has stored are complete.
+    // Only queries read the following indexes.
     /// Relations and proposals that have an end, by donor.
     pub(crate) ended_by_donor: ByPerson<RelationRecord>,
     /// Relations and proposals that have an end, by beneficiary.
@@ -305,6 +307,10 @@ pub struct State {
     pub(crate) bookings_by_person: ByPerson<BookingRecord>,
     /// All applications by donor.
     pub(crate) applications_by_donor: ByPerson<ApplicationRecord>,
+    /// Payments by their institutions and areas.
+    payments_by_party: KeySet<(PartyKey, PaymentNo)>,
+    /// Refunds by their institutions and areas.
+    refunds_by_party: KeySet<(PartyKey, RefundNo)>,
 }
 
 impl State {

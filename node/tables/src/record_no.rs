@@ -30,6 +30,11 @@ impl<R> RecordNo<R> {
     pub const MIN: RecordNo<R> = RecordNo::new(0);
     /// The largest number, for ranges.
     pub const MAX: RecordNo<R> = RecordNo::new(MAX_RECORDS);
+
+    /// This number and the following ones, without `end`.
+    pub fn up_to(self, end: RecordNo<R>) -> impl Iterator<Item = RecordNo<R>> {
+        (self.row_id()..end.row_id()).map(RecordNo::new)
+    }
 }
 
 /// A number is encoded in 32 bits. A larger one is encoded as `u32::MAX`, followed by the number in 64 bits.

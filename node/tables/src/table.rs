@@ -222,6 +222,12 @@ impl<K: Key, R> Table<K, R> {
         (0..self.lower_bound(until)).map(RecordNo::new)
     }
 
+    /// The number of the first record whose key is not smaller, or the next number. The keys must ascend.
+    pub fn number_at(&self, key: K) -> RecordNo<R> {
+        debug_assert!(K::ASCENDS);
+        RecordNo::new(self.lower_bound(key))
+    }
+
     /// The keys of the records that the last entry has changed.
     pub fn changed(&self) -> impl Iterator<Item = K> {
         self.rows.changed().iter().map(|row_id| self.rows[*row_id].key)

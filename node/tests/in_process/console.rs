@@ -31,7 +31,11 @@ impl HttpResponse {
 }
 
 /// Sends a request with these headers.
-async fn send(mut stream: impl AsyncRead + AsyncWrite + Unpin, path: &str, headers: &str) -> HttpResponse {
+pub async fn send(
+    mut stream: impl AsyncRead + AsyncWrite + Unpin,
+    path: &str,
+    headers: &str,
+) -> HttpResponse {
     let host = if headers.starts_with("host:") { "" } else { "host: localhost:7703\r\n" };
     let request = format!("GET {path} HTTP/1.1\r\nconnection: close\r\n{host}{headers}\r\n");
     let exchanged = async {

@@ -7,6 +7,7 @@ mod bills;
 mod cold_reads;
 mod console;
 mod corrections;
+mod costs;
 mod counter;
 mod desks;
 mod donors;

@@ -33,12 +33,19 @@ pub fn audit_in_steps(source: &mut dyn StateSource, worksheet: &mut dyn Workshee
     let sums = Sums::new(source.state(), worksheet);
     let mut steps = Steps { source, audit: Audit::default(), sums, totals: Totals::default() };
     // The order matters: the records that add to a sum are scanned before the record that must equal it.
-    steps.scan_table(|state| state.refunds.len(), |auditor, range| auditor.check_refunds(range))?;
+    steps.scan_table(
+        |state| state.refunds.len(),
+        |auditor, refunds| {
+            auditor.check_refunds(refunds.clone());
+            auditor.add_index_keys(IndexedRanges { refunds, ..IndexedRanges::default() });
+        },
+    )?;
     steps.scan_table(
         |state| state.payments.len(),
-        |auditor, range| {
-            auditor.check_payments(range.clone());
-            auditor.check_paid_once(range);
+        |auditor, payments| {
+            auditor.check_payments(payments.clone());
+            auditor.check_paid_once(payments.clone());
+            auditor.add_index_keys(IndexedRanges { payments, ..IndexedRanges::default() });
         },
     )?;
     steps.scan_table(|state| state.invoices.len(), |auditor, range| auditor.check_bills(range))?;

@@ -8,12 +8,11 @@
 
 use crate::command::Invoice;
 use crate::decision::Skipped;
-use crate::id::{Area, CaseId, FileNumber, Institution, PaymentId, Position, Province, RefundId, RelationId};
+use crate::id::{Area, CaseId, FileNumber, Institution, PaymentId, Position, Province, RelationId};
 use crate::money::Fen;
 use crate::stamp::{Day, Month, Stamp};
 use crate::state::{
-    Destination, Payee, PaymentNo, PaymentRecord, PortabilityRecord, RefundNo, RefundPart, RefundRecord,
-    State, Use,
+    Payee, PaymentNo, PaymentRecord, PortabilityRecord, RefundNo, RefundRecord, Selection, State, Use,
 };
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
@@ -117,19 +116,22 @@ pub fn page(
     after: Option<Position>,
     limits: PageLimits,
 ) -> MovementPage {
+    let of_province = |own| state.select_areas(|area| area.province() == own);
     page_of(
         state,
         month,
+        &province.map_or(Selection::All, of_province),
         |row| !row.is_local() && province.is_none_or(|province| row.concerns(province)),
         after,
         limits,
     )
 }
 
-/// The same for any choice of rows, which may include those inside one area.
+/// The same for any choice among the rows of the selected records, which may include those inside one area.
 pub fn page_of(
     state: &State,
     month: Month,
+    selection: &Selection,
     is_wanted: impl Fn(&Movement) -> bool,
     after: Option<Position>,
     limits: PageLimits,
@@ -140,15 +142,17 @@ pub fn page_of(
     let from = after.map_or(begin, |after| after.next().max(begin));
     let limit = limits.transactions.max(1);
 
-    let payments = state.payments.range(PaymentId(from), PaymentId(end)).take(limit);
-    let refunds = state.refunds.range(RefundId(from), RefundId(end)).take(limit);
+    let payments = state.select_payments(selection, from..end, limit);
+    let refunds = state.select_refunds(selection, from..end, limit);
     // Rows name their relations, which may lie anywhere on disk.
-    let mut paid = state.payments.fetch(refunds.clone().map(|(_, refund)| refund.payment));
-    paid.extend(payments.clone().map(|(_, payment)| payment));
+    let refunded = state.refunds.fetch(refunds.iter().copied()).into_iter().map(|refund| refund.payment);
+    let paid = state.payments.fetch(refunded.chain(payments.iter().copied()));
     state.relations.fetch(paid.iter().flat_map(|payment| &payment.legs).map(|leg| leg.relation));
 
-    let payments: Vec<_> = payments.map(|(id, record)| (id.0, Source::Payment(record))).collect();
-    let refunds: Vec<_> = refunds.map(|(id, record)| (id.0, Source::Refund(record))).collect();
+    let payment = |number| (state.payments.key(number).0, Source::Payment(&state.payments[number]));
+    let refund = |number| (state.refunds.key(number).0, Source::Refund(&state.refunds[number]));
+    let payments: Vec<_> = payments.into_iter().map(payment).collect();
+    let refunds: Vec<_> = refunds.into_iter().map(refund).collect();
     let ends = state.portability.range(from..end).take(limit);
     let ends: Vec<_> = ends.map(|(position, record)| (*position, Source::Portability(record))).collect();
 
@@ -286,7 +290,7 @@ impl MovementCollector<'_> {
                 ..self.row(kind, payer, payment.area, payment.usage, fen)
             };
             self.add(row.clone());
-            if let Some(keeper) = keeper(part) {
+            if let Some(keeper) = part.to.keeper() {
                 self.add(Movement { kind: MovementKind::Portability, payee: keeper, fen: -fen, ..row });
             }
         }
@@ -328,15 +332,6 @@ impl MovementCollector<'_> {
         if row.fen != 0 && (payer != payee || row.kind != MovementKind::Portability) {
             self.rows.push(Movement { payer, payee, ..row });
         }
-    }
-}
-
-/// The area that keeps the account to which the money went, or none if the account is being
-/// transferred.
-fn keeper(part: &RefundPart) -> Option<Area> {
-    match part.to {
-        Destination::Quota(area) | Destination::Account(area) => Some(area),
-        Destination::Transit(_) => None,
     }
 }
 

@@ -9,7 +9,7 @@ use crate::decision::Skipped;
 use crate::id::{Area, FileNumber, Institution, MedType, PaymentId, Person, Position, Province, RefundId};
 use crate::money::{Fen, Sum};
 use crate::stamp::{Day, Stamp};
-use crate::state::{Payee, PaymentNo, PaymentRecord, RefundRecord, State};
+use crate::state::{Payee, PaymentNo, PaymentRecord, RefundRecord, Selection, State};
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -180,8 +180,7 @@ pub fn reconcile(
     }
 }
 
-/// The rows of a day after the cursor `after`. It examines the next `limit` payments and refunds of all
-/// parties.
+/// The rows of a day after the cursor `after`. It examines the next `limit` payments and refunds that concern the party.
 pub fn page(
     state: &State,
     reconciler: Reconciler,
@@ -196,20 +195,31 @@ pub fn page(
     let from = after.map_or(begin, |after| after.next().max(begin));
     let limit = limit.max(1);
 
+    let selection = match reconciler {
+        Reconciler::Institution(institution) => Selection::Institution(institution),
+        Reconciler::Area(own) => state.select_areas(|area| area == own),
+        Reconciler::Province(own) => state.select_areas(|area| area.province() == own),
+    };
+
     // A revision may refund one payment and then make another, so the key says which kind a row is.
     let mut rows = BTreeMap::new();
     let mut last_positions = Vec::new();
-    let payments = state.payments.range(PaymentId(from), PaymentId(end)).take(limit);
-    for (examined, (&PaymentId(position), record)) in (1..).zip(payments) {
+    let payments = state.select_payments(&selection, from..end, limit);
+    state.payments.prefetch_numbers(&payments);
+    for (examined, payment) in (1..=limit).zip(payments) {
+        let (PaymentId(position), record) = (state.payments.key(payment), &state.payments[payment]);
         let is_wanted = is_payee(state, reconciler, record, record.at);
-        rows.insert((position, 1), is_wanted.then(|| payment_row(state, position, record)));
+        rows.insert((position, 1), is_wanted.then(|| payment_row(state, position, payment)));
         if examined == limit {
             last_positions.push(position);
         }
     }
-    let refunds = state.refunds.range(RefundId(from), RefundId(end)).take(limit);
-    state.payments.fetch(refunds.clone().map(|(_, refund)| refund.payment));
-    for (examined, (&RefundId(position), record)) in (1..).zip(refunds) {
+    let refunds = state.select_refunds(&selection, from..end, limit);
+    state
+        .payments
+        .fetch(state.refunds.fetch(refunds.iter().copied()).into_iter().map(|refund| refund.payment));
+    for (examined, refund) in (1..=limit).zip(refunds) {
+        let (RefundId(position), record) = (state.refunds.key(refund), &state.refunds[refund]);
         let is_wanted = is_payee(state, reconciler, &state.payments[record.payment], record.at);
         rows.insert((position, 0), is_wanted.then(|| refund_row(state, position, record)));
         if examined == limit {
@@ -237,7 +247,8 @@ fn is_payee(state: &State, reconciler: Reconciler, record: &PaymentRecord, at: S
 }
 
 /// The row of a payment.
-fn payment_row(state: &State, position: Position, record: &PaymentRecord) -> ReconcileRow {
+fn payment_row(state: &State, position: Position, payment: PaymentNo) -> ReconcileRow {
+    let record = &state.payments[payment];
     let parts = Parts {
         amount: signed(record.amount),
         own: signed(record.own.amount),
@@ -258,10 +269,7 @@ fn payment_row(state: &State, position: Position, record: &PaymentRecord) -> Rec
         skipped: record.skipped.clone(),
         file: None,
         insured: insured_of(state, record),
-        standing_aid: state
-            .payments
-            .find(PaymentId(position))
-            .map_or(Fen::ZERO, |payment| standing_aid(state, payment)),
+        standing_aid: standing_aid(state, payment),
     }
 }
 

@@ -518,7 +518,7 @@ pub(super) fn book(
         leg.previous = state.persons[donor].last.aid.replace(number);
     }
 
-    state.payments.add(payment, record);
+    state.add_payment(record);
     if let (Payee::Institution(institution, _), Some(invoice)) = (payee, invoice) {
         invoice::record_payment(state, institution, &invoice, number);
     }

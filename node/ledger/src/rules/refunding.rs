@@ -134,7 +134,7 @@ pub(super) fn refund_as(
         recovery: None,
         previous,
     };
-    state.refunds.add(id, refund);
+    state.add_refund(refund);
     Ok(event)
 }
 
@@ -153,7 +153,7 @@ pub(super) fn add_empty_refund(state: &mut State, payment: PaymentNo) {
         recovery: None,
         previous: link_next_refund(state, payment),
     };
-    state.refunds.add(RefundId(state.position), refund);
+    state.add_refund(refund);
 }
 
 /// Adds a refund to the refunded amounts of its payment. Returns a copy of the changed payment.

@@ -124,7 +124,7 @@ pub(super) fn undo_refund(
         previous,
         ..original
     };
-    state.refunds.add(id, undoing);
+    state.add_refund(undoing);
     Ok(events)
 }
 

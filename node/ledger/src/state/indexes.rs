@@ -20,6 +20,8 @@ pub(crate) struct IndexedRanges {
     pub(crate) cases: Range<usize>,
     pub(crate) bookings: Range<usize>,
     pub(crate) applications: Range<usize>,
+    pub(crate) payments: Range<usize>,
+    pub(crate) refunds: Range<usize>,
 }
 
 impl State {
@@ -34,6 +36,8 @@ impl State {
             cases: known.cases.end..self.cases.len(),
             bookings: known.bookings.end..self.bookings.len(),
             applications: known.applications.end..self.applications.len(),
+            payments: known.payments.end..self.payments.len(),
+            refunds: known.refunds.end..self.refunds.len(),
         }
     }
 
@@ -51,13 +55,15 @@ impl State {
             cases: ranges(schema::CASES, self.cases.len()),
             bookings: ranges(schema::BOOKINGS, self.bookings.len()),
             applications: ranges(schema::APPLICATIONS, self.applications.len()),
+            payments: ranges(schema::PAYMENTS, self.payments.len()),
+            refunds: ranges(schema::REFUNDS, self.refunds.len()),
         }
     }
 
     /// The keys that the indexes must have for these records.
     ///
     /// # Errors
-    /// An offer or an application refers to a relation that does not exist.
+    /// An offer or an application refers to a relation that does not exist, or a refund to such a payment.
     pub(super) fn derive_index_keys(&self, ranges: IndexedRanges) -> Result<Vec<StoredKey>, DecodeError> {
         let mut keys = Vec::new();
         for (_, pair, _) in self.obligations.within(ranges.obligations) {
@@ -126,6 +132,19 @@ impl State {
             }
         }
 
+        for (payment, _, record) in self.payments.within(ranges.payments) {
+            let parties = record.parties().into_iter();
+            keys.extend(parties.map(|party| stored_key(schema::PAYMENTS_BY_PARTY, (party, payment))));
+        }
+
+        for (refund, _, record) in self.refunds.within(ranges.refunds) {
+            if record.payment >= self.payments.next_number() {
+                return Err(DecodeError::Layout);
+            }
+            let parties = record.parties(&self.payments[record.payment]).into_iter();
+            keys.extend(parties.map(|party| stored_key(schema::REFUNDS_BY_PARTY, (party, refund))));
+        }
+
         let mut deadlines = Vec::new();
         for (case, _, record) in self.cases.within(ranges.cases) {
             deadlines.extend(record.pending_deadlines().map(|(at, _)| (at, case)));
@@ -139,7 +158,7 @@ impl State {
 
     /// For each index, the checksum of the keys that it must have for these records.
     pub(crate) fn derived_checksums(&self, ranges: IndexedRanges) -> Vec<u128> {
-        let keys = self.derive_index_keys(ranges).expect("offers and applications name their relations");
+        let keys = self.derive_index_keys(ranges).expect("loading has checked what the records refer to");
         let keys_of = |index: u8| keys.iter().copied().filter(move |key| key[0] == index);
         INDEX_SPECS.iter().map(|index| checksum(keys_of(index.number))).collect()
     }

@@ -24,6 +24,9 @@ impl State {
         numbers
     };
 
+    /// The number of indexes. Stored keys count only for a program that has the same ones.
+    pub const INDEXES: usize = INDEX_SPECS.len();
+
     /// The part with the ledger's own record.
     fn ledger_part(&self) -> Part {
         let record = (&self.ledger, &self.past, &self.policies, self.position, self.digest);

@@ -34,13 +34,13 @@ pub(super) static TABLE_SPECS: &[TableSpec] = &[
     table(5, BEFORE_GENESIS, &Field(|s| &s.institutions, |s| &mut s.institutions)),
     table(PERSONS, BEFORE_GENESIS, &Field(|s| &s.persons, |s| &mut s.persons)),
     table(RELATIONS, BEFORE_GENESIS, &Field(|s| &s.relations, |s| &mut s.relations)),
-    table(11, BEFORE_GENESIS, &Field(|s| &s.payments, |s| &mut s.payments)),
+    table(PAYMENTS, BEFORE_GENESIS, &Field(|s| &s.payments, |s| &mut s.payments)),
     table(OBLIGATIONS, BEFORE_GENESIS, &Field(|s| &s.obligations, |s| &mut s.obligations)),
     table(13, BEFORE_GENESIS, &Field(|s| &s.requests, |s| &mut s.requests)),
     table(OFFERS, BEFORE_GENESIS, &Field(|s| &s.offers, |s| &mut s.offers)),
     table(HOLDS, BEFORE_GENESIS, &Field(|s| &s.holds, |s| &mut s.holds)),
     table(20, BEFORE_GENESIS, &Field(|s| &s.premiums, |s| &mut s.premiums)),
-    table(21, BEFORE_GENESIS, &Field(|s| &s.refunds, |s| &mut s.refunds)),
+    table(REFUNDS, BEFORE_GENESIS, &Field(|s| &s.refunds, |s| &mut s.refunds)),
     table(CASES, BEFORE_GENESIS, &Field(|s| &s.cases, |s| &mut s.cases)),
     table(25, BEFORE_GENESIS, &Field(|s| &s.calendars, |s| &mut s.calendars)),
     table(26, BEFORE_GENESIS, &Field(|s| &s.tariffs, |s| &mut s.tariffs)),
@@ -74,9 +74,11 @@ pub(super) static TABLE_SPECS: &[TableSpec] = &[
 // The numbers of the tables whose records are in indexes.
 pub(super) const PERSONS: u8 = 6;
 pub(super) const RELATIONS: u8 = 7;
+pub(super) const PAYMENTS: u8 = 11;
 pub(super) const OBLIGATIONS: u8 = 12;
 pub(super) const OFFERS: u8 = 16;
 pub(super) const HOLDS: u8 = 18;
+pub(super) const REFUNDS: u8 = 21;
 pub(super) const CASES: u8 = 23;
 pub(super) const BOOKINGS: u8 = 38;
 pub(super) const APPLICATIONS: u8 = 39;
@@ -99,6 +101,8 @@ pub(super) const ENDED_BY_BENEFICIARY: u8 = 77;
 pub(super) const BOOKINGS_BY_PERSON: u8 = 78;
 pub(super) const APPLICATIONS_BY_DONOR: u8 = 79;
 pub(super) const RETENTIONS_BY_END: u8 = 80;
+pub(super) const PAYMENTS_BY_PARTY: u8 = 81;
+pub(super) const REFUNDS_BY_PARTY: u8 = 82;
 
 /// An index of the state.
 pub(super) struct IndexSpec {
@@ -213,6 +217,18 @@ pub(super) static INDEX_SPECS: &[IndexSpec] = &[
         name: "retentions_by_end",
         get: |s| &s.retentions_by_end,
         get_mut: |s| &mut s.retentions_by_end,
+    },
+    IndexSpec {
+        number: PAYMENTS_BY_PARTY,
+        name: "payments_by_party",
+        get: |s| &s.payments_by_party,
+        get_mut: |s| &mut s.payments_by_party,
+    },
+    IndexSpec {
+        number: REFUNDS_BY_PARTY,
+        name: "refunds_by_party",
+        get: |s| &s.refunds_by_party,
+        get_mut: |s| &mut s.refunds_by_party,
     },
 ];
 

@@ -5,6 +5,7 @@ use super::pagination::{make_token, page_rows, read_token};
 use super::{Answered, QueryCall, invalid_field};
 use crate::service::authorization::Parties;
 use ::ledger::query::movements::{Movement, MovementKind, MovementPage, PageLimits, page_of};
+use ::ledger::state::Selection;
 use ::ledger::{Month, Position};
 use proto::v1 as pb;
 
@@ -36,7 +37,12 @@ impl QueryCall<'_> {
         let is_wanted = |row: &Movement| {
             (request.with_local || !row.is_local()) && province.is_none_or(|province| row.concerns(province))
         };
-        let mut found = self.fill_page(month, is_wanted, after, limit).await?;
+        let selection = match (area, province) {
+            (Some(own), _) => self.reader()?.select_areas(|area| area == own),
+            (None, Some(own)) => self.reader()?.select_areas(|area| area.province() == own),
+            (None, None) => Selection::All,
+        };
+        let mut found = self.fill_page(month, &selection, is_wanted, after, limit).await?;
         // New entries may have been applied meanwhile. They come after the index in the header, so
         // they are left out.
         let covered = found.rows.partition_point(|row| row.position.index <= header.index);
@@ -67,6 +73,7 @@ impl QueryCall<'_> {
     async fn fill_page(
         &self,
         month: Month,
+        selection: &Selection,
         is_wanted: impl Fn(&Movement) -> bool,
         after: Option<Position>,
         limit: usize,
@@ -79,7 +86,9 @@ impl QueryCall<'_> {
             };
             let MovementPage { rows, next } = self
                 .shared
-                .scan_step(self.viewer.origin, |state| page_of(state, month, &is_wanted, found.next, limits))
+                .scan_step(self.viewer.origin, |state| {
+                    page_of(state, month, selection, &is_wanted, found.next, limits)
+                })
                 .await?;
             found.rows.extend(rows);
             found.next = next;

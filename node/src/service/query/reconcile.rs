@@ -117,8 +117,7 @@ struct Step {
     page: DayPage,
 }
 
-/// Scans the payments and refunds after a position, outside of the runtime's threads. A day has those of the whole
-/// country, so clients take turns.
+/// Scans the payments and refunds after a position, outside of the runtime's threads. Clients take turns.
 async fn scan(
     shared: &Arc<Shared>,
     origin: Origin,

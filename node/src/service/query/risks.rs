@@ -1,11 +1,13 @@
-//! The query behind the risk report. It scans the payments of a month.
+//! The query behind the risk report. It reads the payments of a month that concern the viewer's areas.
 
 mod aid;
 
 use super::pagination::{make_token, page_rows, read_token};
 use super::{Answered, QueryCall, invalid_field};
-use ::ledger::PaymentId;
+use crate::service::authorization::Parties;
+use ::ledger::Position;
 use ::ledger::query::movements::position_range;
+use ::ledger::state::Selection;
 use proto::status;
 use proto::v1::{self as pb, Reason};
 use std::ops::Range;
@@ -22,43 +24,55 @@ impl QueryCall<'_> {
         if !self.viewer.identity().sees_senders() {
             return Err(status::status(Reason::CallerNotYours, "risks are shown to agencies and auditors"));
         }
-        let next = read_token::<u32>(&filter, &request.page_token)?.unwrap_or(0) as usize;
-        let (mut left, header) = {
+        let next = read_token::<Position>(&filter, &request.page_token)?.unwrap_or_default();
+        let (mut left, selection, header) = {
             let (state, header) = self.read_state(request.consistency).await?;
-            let row_at = |position| state.payments.numbers_before(PaymentId(position)).len();
-            let rows = position_range(&state, month).map(|(begin, end)| row_at(begin).max(next)..row_at(end));
-            (rows.unwrap_or_default(), header)
+            let applied = Position::first_of(header.map_or(0, |header| header.index) + 1);
+            let positions =
+                position_range(&state, month).map(|(begin, end)| begin.max(next)..end.min(applied));
+            let selection = match self.viewer.identity().reads_everything() {
+                true => Selection::All,
+                false => state.select_areas(|area| self.viewer.is_party(&state, &Parties::area(area))),
+            };
+            (positions.unwrap_or_default(), selection, header)
         };
         self.note_access(&filter);
 
-        let parts = self.scan_aid(&mut left, page_rows(request.page_size)).await?;
-        let next_page_token =
-            if left.is_empty() { String::new() } else { make_token(&filter, &(left.start as u32)) };
+        let parts = self.scan_aid(&selection, &mut left, page_rows(request.page_size)).await?;
+        let next_page_token = if left.is_empty() { String::new() } else { make_token(&filter, &left.start) };
         Ok(pb::ListAidResponse { header, parts, next_page_token })
     }
 
-    /// Returns the rows of the next payments, and takes their row numbers out of those that are left.
-    async fn scan_aid(&self, left: &mut Range<usize>, limit: usize) -> Answered<Vec<pb::AidPart>> {
+    /// Returns the rows of the next payments, and takes their positions out of those that are left.
+    async fn scan_aid(
+        &self,
+        selection: &Selection,
+        left: &mut Range<Position>,
+        limit: usize,
+    ) -> Answered<Vec<pb::AidPart>> {
         let mut rows = Vec::new();
         for _ in 0..STEPS_PER_PAGE {
-            if left.start >= left.end || rows.len() >= limit {
+            if left.is_empty() || rows.len() >= limit {
                 break;
             }
-            let end = left.end.min(left.start + PAYMENTS_PER_STEP);
             let step = self.shared.scan_step(self.viewer.origin, |state| {
-                let payments = state.payments.within(left.start..end);
+                let payments = state.select_payments(selection, left.clone(), PAYMENTS_PER_STEP);
                 // Relations and persons may lie anywhere on disk.
-                let legs = payments.clone().flat_map(|(_, _, record)| &record.legs);
+                let records = state.payments.fetch(payments.iter().copied());
+                let legs = records.iter().flat_map(|record| &record.legs);
                 let relations = state.relations.fetch(legs.map(|leg| leg.relation));
                 state
                     .persons
                     .fetch(relations.iter().flat_map(|relation| [relation.donor, relation.beneficiary]));
-                for (payment, ..) in payments {
-                    rows.extend(aid::parts(state, self.viewer, payment));
-                    left.start += 1;
+                for &payment in &payments {
                     if rows.len() >= limit {
-                        break;
+                        return;
                     }
+                    rows.extend(aid::parts(state, self.viewer, payment));
+                    left.start = state.payments.key(payment).0.next();
+                }
+                if payments.len() < PAYMENTS_PER_STEP {
+                    left.start = left.end;
                 }
             });
             step.await?;

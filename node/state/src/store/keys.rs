@@ -7,12 +7,11 @@
 //! ```text
 //! gen-N/keys/<number>.keys   a run (`keys/run.rs`)
 //! gen-N/keys/<number>.runs   the runs that belong to the file of parts with this number
-//! gen-N/keys/<number>.owner  the log index and the digest of that checkpoint, and the length and checksum of each run
+//! gen-N/keys/<number>.owner  the log index and the digest of that checkpoint, the length and checksum of each run, and the number of indexes
 //! ```
 //!
 //! A list is written before its checkpoint, so after a crash another checkpoint can get the same number. The list counts
-//! only if its owner is the checkpoint that is opened. Version 0.2.0 reads the same lists, but removes the owners and
-//! writes none. See [`KeyStore::discard_unowned`] for its lists.
+//! only if its owner is the checkpoint that is opened, and was written by a program with the same indexes.
 //!
 //! A removed key stays as a tombstone until it is merged into the oldest run. Readers take the newest run that has a key.
 //! Most hashes that they look for are in no run, or in one, and a Bloom filter for each small run tells which.
@@ -154,14 +153,11 @@ impl KeyStore {
         let open = |number: u64| Run::open(&self.run_path(number), number).map(Arc::new);
         let runs: Result<Vec<_>, Fault> = self.read_list(manifest.file)?.into_iter().map(open).collect();
         let runs = Runs(Arc::new(runs?));
-        match files::read(&self.owner_path(manifest.file))? {
-            Some(owner) if owner != runs.encode_owner(manifest) => Err(run::corrupt(
-                &self.list_path(manifest.file),
-                0,
-                "these are not the keys of the checkpoint",
-            )),
-            _ => Ok(runs),
+        if files::read(&self.owner_path(manifest.file))? != Some(runs.encode_owner(manifest)) {
+            let problem = "these are not the keys of the checkpoint";
+            return Err(run::corrupt(&self.list_path(manifest.file), 0, problem));
         }
+        Ok(runs)
     }
 
     /// Checks the list of the last checkpoint, and its owner.
@@ -169,22 +165,11 @@ impl KeyStore {
         let listed = self.read_list(manifest.file)?;
         let runs = self.runs();
         let path = self.owner_path(manifest.file);
-        let is_owned = files::read(&path)?.is_none_or(|owner| owner == runs.encode_owner(manifest));
+        let is_owned = files::read(&path)? == Some(runs.encode_owner(manifest));
         if !is_owned || !runs.0.iter().map(|run| run.number).eq(listed) {
             return Err(run::corrupt(&path, 0, "these are not the keys of the checkpoint"));
         }
         Ok(())
-    }
-
-    /// Removes the lists that name no owner, durably. Such a list is right only if the program that wrote it has also
-    /// finished the checkpoint. So the store calls this before it takes over a checkpoint without a head.
-    pub(crate) fn discard_unowned(&self) -> Result<(), Fault> {
-        for (name, path) in files::list(&self.dir)? {
-            if number_of(&name, ".runs").is_some_and(|list| !self.owner_path(list).exists()) {
-                files::remove(&path)?;
-            }
-        }
-        files::sync_dir(&self.dir)
     }
 
     /// Begins with hard links to the runs of another generation. Returns false if that does not have all its keys.
@@ -366,7 +351,12 @@ impl Runs {
     /// The bytes that tie these runs to a checkpoint.
     fn encode_owner(&self, manifest: &Manifest) -> Vec<u8> {
         let runs: Vec<_> = self.0.iter().map(|run| (run.number, run.bytes, run.checksum)).collect();
-        with_checksum(codec::encode(&(manifest.applied.index(), manifest.digest, runs)))
+        with_checksum(codec::encode(&(
+            manifest.applied.index(),
+            manifest.digest,
+            runs,
+            ledger::State::INDEXES as u64,
+        )))
     }
 
     pub(crate) fn bytes(&self) -> u64 {

@@ -80,7 +80,6 @@ impl Store {
             let index = manifest.applied.index();
             return Err(self.corrupt(format!("its parts do not have the digest of index {index}")));
         }
-        self.keys.discard_unowned()?;
         // Without a head, the old pages do not count, whatever a crash leaves of them.
         self.index.write_batch(vec![(HEAD_KEY.to_vec(), None)])?;
         self.index.sync()?;

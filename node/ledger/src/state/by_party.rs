@@ -1,0 +1,161 @@
+//! Payments and refunds by the institutions and areas that they concern, so that a party's queries read only its own.
+//!
+//! All that decides a record's parties is fixed when the record is made, so keys are only ever added.
+
+use super::{Destination, KeySet, Payee, PaymentNo, PaymentRecord, RecordNo, RefundNo, RefundRecord, State};
+use crate::id::{Area, Institution, PaymentId, Position, RefundId};
+use alloc::vec::Vec;
+use core::iter::from_fn;
+use core::ops::Range;
+use smallvec::SmallVec;
+use tables::{KeyBuffer, SortableKey};
+
+/// An institution or an area, as a number.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct PartyKey(u64);
+
+/// The parties of one record, each once.
+type PartyKeys = SmallVec<PartyKey, 4>;
+
+impl PartyKey {
+    fn area(area: Area) -> PartyKey {
+        PartyKey(area.code().into())
+    }
+
+    /// The letter comes first, so the number is above that of every area.
+    fn institution(institution: Institution) -> PartyKey {
+        let [letter, digits @ ..] = *institution.bytes();
+        PartyKey(digits.iter().fold(letter.into(), |number, digit| number * 10 + u64::from(digit - b'0')))
+    }
+}
+
+impl SortableKey for PartyKey {
+    fn write(self, to: KeyBuffer) -> KeyBuffer {
+        to.append(&self.0.to_be_bytes())
+    }
+
+    fn read(from: &mut KeyBuffer) -> PartyKey {
+        PartyKey(u64::from_be_bytes(from.take()))
+    }
+}
+
+/// The payments and refunds that a query reads.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Selection {
+    /// Those of the whole country.
+    All,
+    /// Those that one institution was paid.
+    Institution(Institution),
+    /// Those for which one of these areas pays, is paid, insures the patient, or gets a refund.
+    Areas(Vec<Area>),
+}
+
+impl PaymentRecord {
+    pub(super) fn parties(&self) -> PartyKeys {
+        self.parties_with([])
+    }
+
+    fn parties_with(&self, more: impl IntoIterator<Item = Area>) -> PartyKeys {
+        let mut parties = PartyKeys::new();
+        if let Payee::Institution(institution, _) = self.payee {
+            parties.push(PartyKey::institution(institution));
+        }
+        let payers = self.legs.iter().map(|leg| leg.area).chain([self.own.area]);
+        for party in payers.chain([self.area, self.home]).chain(more).map(PartyKey::area) {
+            if !parties.contains(&party) {
+                parties.push(party);
+            }
+        }
+        parties
+    }
+}
+
+impl RefundRecord {
+    /// The parties of its payment, and the areas to which accounts have moved since.
+    pub(super) fn parties(&self, payment: &PaymentRecord) -> PartyKeys {
+        payment.parties_with(self.legs.iter().chain(&self.own).filter_map(|part| part.to.keeper()))
+    }
+}
+
+impl Destination {
+    /// The area that keeps the account to which the money went, or none if the account is being transferred.
+    pub(crate) fn keeper(self) -> Option<Area> {
+        match self {
+            Destination::Quota(area) | Destination::Account(area) => Some(area),
+            Destination::Transit(_) => None,
+        }
+    }
+}
+
+impl State {
+    /// Stores the payment of the current transaction.
+    pub(crate) fn add_payment(&mut self, record: PaymentRecord) {
+        let number = self.payments.next_number();
+        record.parties().into_iter().for_each(|party| self.payments_by_party.add((party, number)));
+        self.payments.add(PaymentId(self.position), record);
+    }
+
+    /// Stores the refund of the current transaction, or its undoing of one.
+    pub(crate) fn add_refund(&mut self, record: RefundRecord) {
+        let number = self.refunds.next_number();
+        let parties = record.parties(&self.payments[record.payment]);
+        parties.into_iter().for_each(|party| self.refunds_by_party.add((party, number)));
+        self.refunds.add(RefundId(self.position), record);
+    }
+
+    /// Selects the areas that pass a test, and all that share a pool with one of them at any time.
+    pub fn select_areas(&self, is_wanted: impl Fn(Area) -> bool) -> Selection {
+        let areas = || self.areas.iter().map(|(area, _)| *area);
+        let last_pool = |area| self.pools_of(area).last();
+        let pools: Vec<_> = areas().filter(|area| is_wanted(*area)).map(last_pool).collect();
+        Selection::Areas(areas().filter(|area| pools.contains(&last_pool(*area))).collect())
+    }
+
+    /// The first selected payments between two positions, in order.
+    pub fn select_payments(
+        &self,
+        selection: &Selection,
+        within: Range<Position>,
+        limit: usize,
+    ) -> Vec<PaymentNo> {
+        let [from, until] =
+            [within.start, within.end].map(|position| self.payments.number_at(PaymentId(position)));
+        select(&self.payments_by_party, selection, from..until.max(from), limit)
+    }
+
+    /// The same for refunds.
+    pub fn select_refunds(
+        &self,
+        selection: &Selection,
+        within: Range<Position>,
+        limit: usize,
+    ) -> Vec<RefundNo> {
+        let [from, until] =
+            [within.start, within.end].map(|position| self.refunds.number_at(RefundId(position)));
+        select(&self.refunds_by_party, selection, from..until.max(from), limit)
+    }
+}
+
+/// Merges the lists of the selected parties.
+fn select<R>(
+    index: &KeySet<(PartyKey, RecordNo<R>)>,
+    selection: &Selection,
+    numbers: Range<RecordNo<R>>,
+    limit: usize,
+) -> Vec<RecordNo<R>> {
+    let parties = match selection {
+        Selection::All => return numbers.start.up_to(numbers.end).take(limit).collect(),
+        Selection::Institution(institution) => alloc::vec![PartyKey::institution(*institution)],
+        Selection::Areas(areas) => areas.iter().copied().map(PartyKey::area).collect(),
+    };
+    let list = |party| {
+        index.range((party, numbers.start)..(party, numbers.end)).map(|(_, number)| number).peekable()
+    };
+    let mut lists: Vec<_> = parties.into_iter().map(list).collect();
+    let merged = from_fn(|| {
+        let next = lists.iter_mut().filter_map(|list| list.peek().copied()).min()?;
+        lists.iter_mut().for_each(|list| _ = list.next_if_eq(&next));
+        Some(next)
+    });
+    merged.take(limit).collect()
+}
