@@ -2,8 +2,10 @@
 
 mod cpu_prefetch;
 mod prefetch;
+mod profile;
 
 pub use prefetch::{is_on_disk, prefetch_from_disk};
+pub use profile::Profile;
 
 use crate::codec;
 use crate::decision::{Answer, Outcome, Refusal};

@@ -2,7 +2,7 @@
 //!
 //! Each message belongs to one of three [`Lane`]s, and each lane has its own queue, admission limit and log entries.
 
-use ledger::{Call, Transaction};
+use ledger::Transaction;
 use proto::counted::SHORT_MAX;
 
 /// A kind of message.
@@ -30,26 +30,11 @@ impl Lane {
     /// The lane of transactions that came in short messages, however many a follower has gathered.
     pub(super) fn of_short_messages(transactions: &[Transaction]) -> Lane {
         // A message may have had nothing but malformed transactions. It must not count as a payment.
-        if !transactions.is_empty() && transactions.iter().all(|transaction| is_payment(&transaction.call)) {
+        if !transactions.is_empty() && transactions.iter().all(|transaction| transaction.profile().is_payment)
+        {
             Lane::Payment
         } else {
             Lane::Short
         }
     }
-}
-
-fn is_payment(call: &Call) -> bool {
-    matches!(
-        call,
-        Call::Settle(_)
-            | Call::AuthoriseSpend(_)
-            | Call::ConfirmSpend(_)
-            | Call::VoidSpend(_)
-            | Call::PayPremium(_)
-            | Call::ReviseBill(_)
-            | Call::Refund(_)
-            | Call::Reverse(_)
-            | Call::ReversePayment(_)
-            | Call::TrackCancellation(_)
-    )
 }

@@ -5,8 +5,9 @@
 //! their cache misses overlap. It skips records that are not resident.
 
 use super::prefetch::own_account_covers;
+use super::profile::Reads;
 use crate::id::Area;
-use crate::rules::{AuthoriseSpend, Call, Settle, Transaction, usage};
+use crate::rules::{Transaction, usage};
 use crate::state::{PersonNo, PrefetchVec, RelationNo, Scope, State, Use};
 
 /// Money that a donor will probably pay, or get back.
@@ -20,24 +21,17 @@ struct Aid {
 
 /// Prefetches for payments, refunds and raises of quotas, which are the frequent verbs.
 pub(super) fn prefetch_into_cache(state: &mut State, transactions: &[Transaction]) {
-    let mut spends = PrefetchVec::new();
-    let mut refunds = PrefetchVec::new();
-    let mut quotas = PrefetchVec::new();
-    for transaction in transactions {
-        match &transaction.call {
-            Call::Settle(Settle(spend)) | Call::AuthoriseSpend(AuthoriseSpend(spend)) => spends.push(spend),
-            Call::Refund(refund) => refunds.push(refund.payment),
-            Call::SetQuota(quota) => quotas.push(quota.relation),
-            _ => {}
-        }
-    }
+    let reads: PrefetchVec<Reads<'_>> =
+        transactions.iter().map(|transaction| transaction.profile().reads).collect();
+    let reads = || reads.iter().copied();
+    let spends = || reads().filter(|reads| reads.institution().is_some());
 
     // Probe the hash indexes.
     state.requests.prefetch(transactions.iter().map(|transaction| transaction.request));
-    let institutions = state.institutions.probe(spends.iter().map(|spend| spend.institution));
-    let patients = state.persons.probe(spends.iter().map(|spend| spend.beneficiary));
-    let payments = state.payments.probe(refunds.into_iter());
-    let quotas = state.relations.probe(quotas.into_iter());
+    let institutions = state.institutions.probe(spends().filter_map(Reads::institution));
+    let patients = state.persons.probe(spends().filter_map(Reads::beneficiary));
+    let payments = state.payments.probe(reads().filter_map(Reads::payment));
+    let quotas = state.relations.probe(reads().filter_map(Reads::relation));
     state.payments.set_hints(&payments);
     state.relations.set_hints(&quotas);
 
@@ -52,22 +46,26 @@ pub(super) fn prefetch_into_cache(state: &mut State, transactions: &[Transaction
     });
 
     // Guess the relations whose money will move.
-    let paid = spends.iter().zip(institutions.iter().zip(&patients)).filter_map(
-        |(spend, (institution, patient))| {
+    let paid =
+        spends().zip(institutions.iter().zip(&patients)).filter_map(|(spend, (institution, patient))| {
             let institution = state.institutions.peek((*institution)?)?;
             let patient = state.persons.peek((*patient)?)?;
             let relation = *patient.donors.first()?;
             if own_account_covers(state, patient, spend) {
                 return None;
             }
+            let med_type = match spend {
+                Reads::Spend(spend) => spend.med_type,
+                Reads::Revision(revision, _) => revision.med_type_at(institution.kind),
+                _ => return None,
+            };
             Some(Aid {
                 relation,
                 home: patient.area,
                 payee: institution.area,
-                usage: usage(institution.kind, spend.med_type),
+                usage: usage(institution.kind, med_type),
             })
-        },
-    );
+        });
     let refunded = || payments.iter().filter_map(|payment| state.payments.peek((*payment)?));
     let refunded_aid = refunded().filter_map(|paid| {
         Some(Aid {

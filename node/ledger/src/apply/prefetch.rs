@@ -4,9 +4,10 @@
 //! The storage reads a batch of records in parallel. Without prefetching, each decision would wait for its
 //! own reads.
 
-use crate::command::{Caller, Spend};
+use super::profile::Reads;
+use crate::command::Caller;
 use crate::id::Person;
-use crate::rules::{AuthoriseSpend, Call, Settle, Transaction, prefetch_expired};
+use crate::rules::{Transaction, prefetch_expired};
 use crate::stamp::Stamp;
 use crate::state::{PersonNo, PersonRecord, RelationNo, State};
 use alloc::vec::Vec;
@@ -29,36 +30,22 @@ pub fn prefetch_from_disk(state: &mut State, now: Stamp, transactions: &[Transac
         return;
     }
 
-    let calls = transactions.iter().map(|transaction| &transaction.call);
-    if calls.clone().any(|call| matches!(call, Call::Tick(_))) {
+    let reads = transactions.iter().map(|transaction| transaction.profile().reads);
+    if reads.clone().any(|reads| matches!(reads, Reads::Expired)) {
         prefetch_expired(state, now);
     }
-    let spends = calls.clone().filter_map(|call| match call {
-        Call::Settle(Settle(spend)) | Call::AuthoriseSpend(AuthoriseSpend(spend)) => Some(spend),
-        _ => None,
-    });
-    state.institutions.prefetch(spends.clone().map(|spend| spend.institution));
+    state.institutions.prefetch(reads.clone().filter_map(Reads::institution));
 
-    let bills = calls.filter_map(|call| match call {
-        Call::Settle(Settle(spend)) | Call::AuthoriseSpend(AuthoriseSpend(spend)) => {
-            Some((spend.beneficiary, Some(spend)))
-        }
-        Call::PayPremium(premium) => Some((premium.beneficiary, None)),
-        Call::ReviseBill(revision) => Some((revision.beneficiary, None)),
-        _ => None,
-    });
-    let persons = prefetch_persons(state, bills.clone().map(|(beneficiary, _)| beneficiary));
-
-    let aided = persons.into_iter().zip(bills).filter_map(|(person, (_, spend))| {
-        let person = &state.persons[person?];
-        let needs_no_aid = spend.is_some_and(|spend| own_account_covers(state, person, spend));
-        if needs_no_aid { None } else { Some(person) }
+    let bills = reads.filter(|reads| reads.beneficiary().is_some());
+    let persons = prefetch_persons(state, bills.clone().filter_map(Reads::beneficiary));
+    let aided = persons.into_iter().zip(bills).filter_map(|(person, reads)| {
+        Some(&state.persons[person?]).filter(|person| !own_account_covers(state, person, reads))
     });
     let relations = aided.flat_map(|person| &person.donors);
     let mut relations: Vec<RelationNo> =
         relations.copied().take(RELATIONS_PER_TRANSACTION * transactions.len()).collect();
     if state.persons.is_partly_evicted() || state.payments.is_partly_evicted() {
-        relations.extend(prefetch_other_verbs(state, transactions, spends));
+        relations.extend(prefetch_other_verbs(state, transactions));
     }
 
     state.persons.fetch(state.relations.fetch(relations).into_iter().map(|relation| relation.donor));
@@ -80,50 +67,33 @@ fn prefetch_persons(state: &mut State, ids: impl Iterator<Item = Person> + Clone
 }
 
 /// True if the own account will probably pay everything, so that no rule looks at the donors.
-pub(super) fn own_account_covers(state: &State, person: &PersonRecord, spend: &Spend) -> bool {
+pub(super) fn own_account_covers(state: &State, person: &PersonRecord, reads: Reads<'_>) -> bool {
+    let Reads::Spend(spend) = reads else { return false };
     let own_pays_first = spend.use_own_account && state.policy.own_account_first && !spend.quota_first;
     own_pays_first && person.account.is_some_and(|account| account.available >= spend.amount)
 }
 
-/// Prefetches invoices and the records of other frequent verbs. Returns the relations that these verbs will
+/// Prefetches invoices, revisions and the records of other frequent verbs. Returns the relations that these verbs will
 /// read.
-fn prefetch_other_verbs<'a>(
-    state: &mut State,
-    transactions: &[Transaction],
-    spends: impl Iterator<Item = &'a Spend>,
-) -> Vec<RelationNo> {
-    let invoices = spends.filter_map(|spend| Some((spend.institution, spend.invoice.as_deref()?)));
-    state.invoices.prefetch(invoices.flat_map(|(institution, invoice)| {
-        [invoice.reference, invoice.bill].into_iter().flatten().map(move |name| (institution, name))
-    }));
-
+fn prefetch_other_verbs(state: &mut State, transactions: &[Transaction]) -> Vec<RelationNo> {
+    let reads = transactions.iter().map(|transaction| transaction.profile().reads);
+    state.invoices.prefetch(reads.clone().flat_map(Reads::invoice_keys));
     prefetch_persons(
         state,
-        transactions.iter().filter_map(|transaction| match (&transaction.call, transaction.caller) {
-            (Call::CreditAccount(credit), _) => Some(credit.person),
-            (Call::BookCredit(credit), _) => Some(credit.person),
-            (Call::DebitAccount(debit), _) => Some(debit.person),
-            (Call::EnrolPerson(enrolment), _) => Some(enrolment.person),
-            (Call::ReplaceId(change), _) => Some(change.person),
-            (Call::FreeId(change), _) => Some(change.id),
-            (_, Caller::Person(person)) => Some(person),
-            _ => None,
+        transactions.iter().filter_map(|transaction| {
+            match (transaction.profile().reads, transaction.caller) {
+                (Reads::Person(person), _) | (_, Caller::Person(person)) => Some(person),
+                _ => None,
+            }
         }),
     );
-    let calls = transactions.iter().map(|transaction| &transaction.call);
-    let payments = state.payments.prefetch(calls.clone().filter_map(|call| match call {
-        Call::Refund(refund) => Some(refund.payment),
-        Call::TrackCancellation(step) => Some(step.payment),
-        _ => None,
-    }));
-    let relations = state.relations.prefetch(calls.filter_map(|call| match call {
-        Call::SetQuota(quota) => Some(quota.relation),
-        Call::AcceptRelation(accepted) => Some(accepted.relation),
-        _ => None,
-    }));
+    let revisions = state.revisions.prefetch(reads.clone().filter_map(Reads::bill));
+    let named = state.payments.prefetch(reads.clone().filter_map(Reads::payment));
+    let relations = state.relations.prefetch(reads.filter_map(Reads::relation));
 
     let mut relations: Vec<RelationNo> = relations.into_iter().flatten().collect();
-    let payments = payments.iter().flatten().map(|payment| &state.payments[*payment]);
+    let revised = revisions.into_iter().flatten().map(|revision| state.revisions[revision].payment);
+    let payments = state.payments.fetch(revised.chain(named).flatten()).into_iter();
     let of_relations = relations.iter().map(|relation| state.relations[*relation].beneficiary);
     let beneficiaries: Vec<PersonNo> =
         payments.clone().map(|paid| paid.beneficiary).chain(of_relations).collect();

@@ -98,6 +98,14 @@ impl ReviseBill {
         }
     }
 
+    /// The kind of service that it names, or else the usual one.
+    pub(crate) fn med_type_at(&self, kind: InstitutionKind) -> MedType {
+        self.med_type.unwrap_or(match kind {
+            InstitutionKind::Pharmacy => MedType::PHARMACY,
+            InstitutionKind::Hospital => MedType::OUTPATIENT,
+        })
+    }
+
     fn invoice(&self) -> Invoice {
         let &ReviseBill { bill, reference, total, fund, .. } = self;
         Invoice { bill: Some(bill), reference, total, fund, ..Invoice::default() }
@@ -208,15 +216,13 @@ impl ReviseBill {
     }
 
     fn personal_share(&self, state: &State, institution: Institution) -> RuleResult<Bill> {
-        let usual = match state.institutions.get(institution).map(|record| record.kind) {
-            Some(InstitutionKind::Pharmacy) => MedType::PHARMACY,
-            _ => MedType::OUTPATIENT,
-        };
+        let kind =
+            state.institutions.get(institution).map_or(InstitutionKind::Hospital, |record| record.kind);
         let spend = Spend {
             beneficiary: self.beneficiary,
             credential: Credential { kind: CredentialKind::ElectronicCode, holder: self.beneficiary },
             institution,
-            med_type: self.med_type.unwrap_or(usual),
+            med_type: self.med_type_at(kind),
             amount: self.amount,
             use_own_account: false,
             all_or_nothing: self.exact,

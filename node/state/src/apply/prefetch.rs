@@ -5,7 +5,7 @@
 use crate::State;
 use crate::batch::Batch;
 use crate::miss::{OnMiss, overlap, retry};
-use ledger::{Call, Caller, Stamp, Transaction};
+use ledger::{Caller, Stamp, Transaction};
 use std::collections::BTreeMap;
 use std::future::ready;
 use std::sync::atomic::Ordering;
@@ -16,11 +16,6 @@ const TRANSACTIONS_PER_STEP: usize = 256;
 const TRANSACTIONS_AHEAD: usize = 2_048;
 /// The dry runs whose reads overlap.
 const DRY_RUNS_PER_STEP: usize = 16;
-
-/// A dry run costs more than its transaction. For these calls, they end as soon as some have found everything in memory.
-fn is_frequent(call: &Call) -> bool {
-    matches!(call, Call::Settle(_) | Call::AuthoriseSpend(_) | Call::CreditAccount(_) | Call::BookCredit(_))
-}
 
 impl State {
     /// False if the ledger is in memory, so that entries need no [`State::prefetch`].
@@ -46,7 +41,7 @@ impl State {
         for similar in by_type.values() {
             for step in similar.chunks(DRY_RUNS_PER_STEP) {
                 let has_read = self.fetch_by_dry_runs(stamp, step).await;
-                if !has_read && is_frequent(&step[0].call) {
+                if !has_read && step[0].profile().is_frequent {
                     break;
                 }
             }

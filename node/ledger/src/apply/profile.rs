@@ -1,0 +1,175 @@
+//! The lane of each transaction type, and the records that it will read. This decides nothing: it only tells the node what
+//! to send first and what to prefetch.
+
+use crate::command::{Caller, Spend};
+use crate::id::{Institution, PaymentId, Person, Reference, RelationId};
+use crate::rules::{self, Call, ReviseBill, Transaction};
+use crate::state::Issuer;
+
+/// How a node treats a transaction before it is decided.
+#[derive(Clone, Copy, Debug)]
+pub struct Profile<'a> {
+    /// True if a till waits for it, so that it passes other work.
+    pub is_payment: bool,
+    /// True if `reads` covers the usual case. Dry runs, which find all other records, then end once some have needed no disk.
+    pub is_frequent: bool,
+    pub(super) reads: Reads<'a>,
+}
+
+/// The record with which a transaction's reads begin.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Reads<'a> {
+    /// A patient with the donors, an institution, and the names of an invoice.
+    Spend(&'a Spend),
+    /// The same, with the bill's revision and its last payment.
+    Revision(&'a ReviseBill, Caller),
+    /// An insured person with the donors.
+    Premium(Person),
+    Payment(PaymentId),
+    Relation(RelationId),
+    Person(Person),
+    /// Whatever has expired.
+    Expired,
+    /// Only a dry run can tell.
+    Unknown,
+}
+
+impl Transaction {
+    /// Its profile. A new transaction type must be given one here.
+    pub fn profile(&self) -> Profile<'_> {
+        use Call::*;
+        let other = |reads| Profile { is_payment: false, is_frequent: false, reads };
+        let payment = |reads| Profile { is_payment: true, ..other(reads) };
+        let frequent = |profile| Profile { is_frequent: true, ..profile };
+        match &self.call {
+            ReviseBill(revision) => frequent(payment(Reads::Revision(revision, self.caller))),
+            Settle(rules::Settle(spend)) | AuthoriseSpend(rules::AuthoriseSpend(spend)) => {
+                frequent(payment(Reads::Spend(spend)))
+            }
+            PayPremium(premium) => payment(Reads::Premium(premium.beneficiary)),
+            Refund(refund) => payment(Reads::Payment(refund.payment)),
+            TrackCancellation(step) => payment(Reads::Payment(step.payment)),
+            ConfirmSpend(_) | VoidSpend(_) | Reverse(_) | ReversePayment(_) => payment(Reads::Unknown),
+            CreditAccount(credit) => frequent(other(Reads::Person(credit.person))),
+            BookCredit(credit) => frequent(other(Reads::Person(credit.person))),
+            DebitAccount(debit) => other(Reads::Person(debit.person)),
+            EnrolPerson(enrolment) => other(Reads::Person(enrolment.person)),
+            ReplaceId(change) => other(Reads::Person(change.person)),
+            FreeId(change) => other(Reads::Person(change.id)),
+            SetQuota(quota) => other(Reads::Relation(quota.relation)),
+            AcceptRelation(accepted) => other(Reads::Relation(accepted.relation)),
+            Tick(_) => other(Reads::Expired),
+            AbandonTransfer(_)
+            | AcceptOffer(_)
+            | AcceptTransfer(_)
+            | ActivateRules(_)
+            | ActivateWallet(_)
+            | AdjustPrepayment(_)
+            | ApplyTransfer(_)
+            | ClosePeriod(_)
+            | CompleteTransfer(_)
+            | ConfirmClearing(_)
+            | ConfirmRecall(_)
+            | DateDeath(_)
+            | DeactivateWallet(_)
+            | DeclineApplication(_)
+            | DeclineOffer(_)
+            | DeclineRelation(_)
+            | DisputeClearing(_)
+            | FailTransfer(_)
+            | FundApplication(_)
+            | FundPrepayment(_)
+            | FundQuota(_)
+            | Genesis(_)
+            | ImportQuota(_)
+            | ImportRelation(_)
+            | LiftSuspension(_)
+            | MergeArea(_)
+            | MoveInstitution(_)
+            | MoveWithinProvince(_)
+            | PayClearing(_)
+            | Payout(_)
+            | ProposeRelation(_)
+            | RecallClearing(_)
+            | RecallImport(_)
+            | RecallPrepayment(_)
+            | ReceiveTransfer(_)
+            | Recover(_)
+            | ReduceQuota(_)
+            | RegisterArea(_)
+            | RegisterDeath(_)
+            | RegisterInstitution(_)
+            | RegisterProvince(_)
+            | ReleaseRelation(_)
+            | ReplaceInstitution(_)
+            | ReportCaughtUp(_)
+            | ReportExport(_)
+            | ReportLostBill(_)
+            | ReturnPayout(_)
+            | RevokeDeath(_)
+            | SendTransfer(_)
+            | SetAccountKeeping(_)
+            | SetAreaOpen(_)
+            | SetAreaTerms(_)
+            | SetCalendar(_)
+            | SetCoverage(_)
+            | SetDirectLimits(_)
+            | SetInsuranceStatus(_)
+            | SetPersonKeys(_)
+            | SetPolicy(_)
+            | SetPriority(_)
+            | SetProvinceTerms(_)
+            | SetRestrictions(_)
+            | SetRetired(_)
+            | SetTariff(_)
+            | SetTimeBack(_)
+            | Suspend(_)
+            | TerminateInsurance(_)
+            | UndoJoin(_) => other(Reads::Unknown),
+        }
+    }
+}
+
+impl Reads<'_> {
+    /// The person for whom donors may pay.
+    pub(super) fn beneficiary(self) -> Option<Person> {
+        match self {
+            Reads::Spend(spend) => Some(spend.beneficiary),
+            Reads::Revision(revision, _) => Some(revision.beneficiary),
+            Reads::Premium(person) => Some(person),
+            _ => None,
+        }
+    }
+
+    /// The institution that is paid.
+    pub(super) fn institution(self) -> Option<Institution> {
+        match self {
+            Reads::Spend(spend) => Some(spend.institution),
+            Reads::Revision(_, Caller::Institution(institution)) => Some(institution),
+            _ => None,
+        }
+    }
+
+    /// The keys under which the institution's payment is sought.
+    pub(super) fn invoice_keys(self) -> impl Iterator<Item = (Institution, Reference)> {
+        let names = match self {
+            Reads::Spend(Spend { invoice: Some(invoice), .. }) => [invoice.reference, invoice.bill],
+            Reads::Revision(revision, _) => [revision.reference, Some(revision.bill)],
+            _ => [None, None],
+        };
+        names.into_iter().filter_map(move |name| self.institution().zip(name))
+    }
+
+    pub(super) fn bill(self) -> Option<(Issuer, Reference)> {
+        let Reads::Revision(revision, caller) = self else { return None };
+        Some((revision.issuer(&caller)?, revision.bill))
+    }
+
+    pub(super) fn payment(self) -> Option<PaymentId> {
+        if let Reads::Payment(payment) = self { Some(payment) } else { None }
+    }
+
+    pub(super) fn relation(self) -> Option<RelationId> {
+        if let Reads::Relation(relation) = self { Some(relation) } else { None }
+    }
+}
