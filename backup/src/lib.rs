@@ -3,6 +3,7 @@
 //! * `service` is `gongji backup run`, which a timer starts every minute. `schedule` decides what is due.
 //! * `save` takes a backup, and `archive` fetches log entries. `nodes` chooses the node for both.
 //! * `integrity` finds damaged files, `verify` restores a backup as a test, and `prune` deletes outdated files.
+//! * `tested` is `gongji backup test`, which another timer starts every hour.
 //! * `choice` picks the files for a restore. [`node::offline::backup`] explains the folder, and restores from it.
 //!
 //! The futures are boxed, because an `async fn` is compiled in the crate that awaits it.
@@ -22,12 +23,14 @@ mod replaced;
 mod save;
 mod schedule;
 mod service;
+mod tested;
 mod verify;
 
 pub use choice::{Choice, archived_indexes, parse_time};
 pub use error::Error;
 pub use inspect::inspect;
 pub use service::RunArgs;
+pub use tested::test;
 pub use verify::verify;
 
 use futures::future::LocalBoxFuture;

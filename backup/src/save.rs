@@ -1,15 +1,14 @@
 //! `gongji backup save`: takes a full backup from a node, or the changes since one.
 
+use crate::Error;
 use crate::folder::{LockedFile, quarantine, touch};
 use crate::inspect::describe;
 use crate::nodes::{NodeResult, next_message, try_each_node};
-use crate::verify::test_restore;
-use crate::{Error, blocking};
 use files::{Target, folder_of, with_suffix};
 use futures::stream::BoxStream;
 use futures::{StreamExt, TryStreamExt};
 use node::host::fault::Fault;
-use node::offline::backup::{BACKUP_EXTENSION, BackupFolder, CHANGES_EXTENSION, RestorePlan};
+use node::offline::backup::{BACKUP_EXTENSION, BackupFolder, CHANGES_EXTENSION};
 use node::state::backup::{self, BackupHead};
 use operator::connect::{Connection, Nodes};
 use operator::fault::from_fault;
@@ -25,34 +24,6 @@ pub(crate) struct SavedBackup {
     pub head: BackupHead,
     /// False if the folder already had this backup.
     is_new: bool,
-}
-
-/// What a backup must pass before it gets its name.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Proof {
-    ReadBack,
-    /// A full backup is also restored and audited.
-    TestRestore,
-}
-
-impl Proof {
-    /// Does the rest for a backup that was read back.
-    async fn complete(self, path: &Path, head: &BackupHead) -> Result<(), Error> {
-        if self == Proof::ReadBack || head.base.is_some() {
-            return Ok(());
-        }
-        if head.is_from_later_version() {
-            show::warning(tr!(
-                "the backup is intact, but its test restore needs gongji {version} on this machine",
-                head.program
-            ));
-            return Ok(());
-        }
-        let plan =
-            RestorePlan { path: path.into(), backup: head.clone(), archives: Vec::new(), until: head.index };
-        let without_room = tr!("--out with a folder on a disk that has room");
-        blocking(move || test_restore(&plan, None, &without_room)).await
-    }
 }
 
 /// The target of a backup. A name without the usual extension must be an existing folder.
@@ -72,7 +43,7 @@ fn target(out: &Path) -> Result<Target, Error> {
 }
 
 pub(crate) async fn save(nodes: &Nodes, out: &Path, changes: bool) -> Result<(), Error> {
-    let saved = store(nodes, out, changes, Proof::ReadBack).await?;
+    let saved = store(nodes, out, changes).await?;
     show::next_step(format!("gongji backup verify --from {}", saved.path.display()));
     confirm(nodes, &saved.head).await
 }
@@ -91,12 +62,7 @@ pub(crate) async fn confirm(nodes: &Nodes, head: &BackupHead) -> Result<(), Erro
 }
 
 /// Takes a backup, and reads it back. One from a node without a leader is stored, too, but that is an error.
-pub(crate) async fn store(
-    nodes: &Nodes,
-    out: &Path,
-    changes: bool,
-    proof: Proof,
-) -> Result<SavedBackup, Error> {
+pub(crate) async fn store(nodes: &Nodes, out: &Path, changes: bool) -> Result<SavedBackup, Error> {
     let target = target(out)?;
     if changes && matches!(target, Target::File(_)) {
         return Err(CliError::usage(tr!("--changes needs the folder of the backups"))
@@ -106,8 +72,8 @@ pub(crate) async fn store(
     let save = async |node: &Connection| {
         let base = if changes { newest_whole_backup(node, out).await? } else { None };
         match base {
-            Some((base, index)) => save_changes(node, &target, &base, index, proof).await,
-            None => save_from(node, &target, None, proof).await,
+            Some((base, index)) => save_changes(node, &target, &base, index).await,
+            None => save_from(node, &target, None).await,
         }
     };
     let NodeResult { value: saved, freshness } = try_each_node(nodes, save).await?;
@@ -135,14 +101,13 @@ async fn save_changes(
     target: &Target,
     base: &Path,
     index: u64,
-    proof: Proof,
 ) -> Result<SavedBackup, Error> {
-    let saved = save_from(node, target, Some(index), proof).await;
+    let saved = save_from(node, target, Some(index)).await;
     match &saved {
         Ok(changes) if changes.head.base.is_some() => touch(base),
         Err(Error::Fault(_)) => {
             if let Err(damage) = backup::verify_backup(base) {
-                let whole = save_from(node, target, None, proof).await?;
+                let whole = save_from(node, target, None).await?;
                 if whole.path != base {
                     quarantine(base, &from_fault(damage))?;
                 }
@@ -167,12 +132,7 @@ async fn request_backup(
 }
 
 /// Takes a backup from one node, or the changes since a log index.
-async fn save_from(
-    node: &Connection,
-    target: &Target,
-    since: Option<u64>,
-    proof: Proof,
-) -> Result<SavedBackup, Error> {
+async fn save_from(node: &Connection, target: &Target, since: Option<u64>) -> Result<SavedBackup, Error> {
     let mut responses =
         request_backup(node, since).await.map_err(|status| Error::from_status(&status, node))?;
     let bar = show::progress_bar("{wide_bar} {bytes}/{total_bytes}  {eta}");
@@ -203,7 +163,6 @@ async fn save_from(
                     Some(Fault::corrupt(path.display(), format!("it has log index {}", found.index), ""));
             }
             Ok(head) => {
-                proof.complete(&path, &head).await?;
                 touch(&path);
                 return Ok(SavedBackup { path, head, is_new: false });
             }
@@ -221,7 +180,6 @@ async fn save_from(
     // The backup only counts after it was read back. Changes are read together with their full backup.
     let written = file.part.path.clone();
     let head = node::host::blocking(move || backup::verify_backup(&written)).await.map_err(Fault::from)??;
-    proof.complete(&file.part.path, &head).await?;
     if let Some(damage) = damage {
         quarantine(&path, &from_fault(damage))?;
     }
@@ -232,17 +190,6 @@ async fn save_from(
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[tokio::test]
-    async fn the_backup_of_a_later_version_needs_no_test_restore() {
-        for (program, is_stored) in [("99.0.0", true), (env!("CARGO_PKG_VERSION"), false)] {
-            let head = BackupHead { program: program.into(), ..BackupHead::default() };
-            assert_eq!(
-                Proof::TestRestore.complete(Path::new("unreadable.backup"), &head).await.is_ok(),
-                is_stored
-            );
-        }
-    }
 
     #[test]
     fn a_backup_does_not_take_the_name_of_a_missing_folder() {

@@ -15,15 +15,15 @@ pub(crate) struct Schedule {
     pub attempted: u64,
     pub verified: u64,
     pub full_verified: u64,
-    /// The log index of the last full backup that has passed its test restore.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub tested_index: Option<u64>,
+    /// The log index of the last full backup that the service has taken.
+    #[serde(default, rename = "tested_index", skip_serializing_if = "Option::is_none")]
+    pub full_index: Option<u64>,
 }
 
 /// What a run has found in the folder.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Folder {
-    /// The last full backup that has passed its test restore is gone, or damaged.
+    /// The last full backup is gone, or damaged.
     pub is_full_lost: bool,
     /// No node has the entries that continue the archive, or there is no backup to continue.
     pub has_gap: bool,
@@ -78,7 +78,7 @@ mod tests {
 
     /// After a full backup at `START`, and a good backup at this time.
     fn verified_at(time: u64) -> Schedule {
-        Schedule { attempted: time, verified: time, full_verified: START, tested_index: Some(1) }
+        Schedule { attempted: time, verified: time, full_verified: START, full_index: Some(1) }
     }
 
     #[test]

@@ -7,8 +7,9 @@
 use crate::nodes::try_each_node;
 use crate::prune::{Retention, prune, remove_remains};
 use crate::replaced::{schedule_path, successor};
-use crate::save::{self, Proof};
+use crate::save;
 use crate::schedule::{DAY_MS, Folder, Schedule, Step};
+use crate::tested::Tested;
 use crate::{Error, archive, blocking, integrity};
 use client::trust::Purpose;
 use files::PartialFile;
@@ -94,10 +95,10 @@ impl Service<'_> {
         let path = schedule_path(out, &self.cluster);
         let mut schedule = Schedule::read(&path);
         // Neither failure keeps the other steps from running.
-        let pruned = self.prune(&schedule).await;
+        let pruned = self.prune().await;
         let archived = self.archive(Vec::new()).await;
 
-        let is_full_lost = match schedule.tested_index {
+        let is_full_lost = match schedule.full_index {
             Some(index) => self.full_backup(index)?.is_none(),
             None => false,
         };
@@ -119,7 +120,7 @@ impl Service<'_> {
 
         schedule.attempted = self.now;
         schedule.write(&path)?;
-        let saved = self.while_archiving(save::store(nodes, out, changes, Proof::TestRestore)).await?;
+        let saved = self.while_archiving(save::store(nodes, out, changes)).await?;
         save::confirm(nodes, &saved.head).await?;
         schedule.verified = self.now;
         let mut just_read = vec![saved.path];
@@ -127,11 +128,11 @@ impl Service<'_> {
             just_read.extend(self.full_backup(base.index)?);
         } else {
             schedule.full_verified = self.now;
-            schedule.tested_index = Some(saved.head.index);
+            schedule.full_index = Some(saved.head.index);
         }
         schedule.write(&path)?;
         self.archive(just_read).await?;
-        self.prune(&schedule).await?;
+        self.prune().await?;
         if saved.head.base.is_none() {
             self.check_older_files(saved.head.index).await?;
         }
@@ -147,13 +148,13 @@ impl Service<'_> {
     }
 
     /// A file is outdated only if this machine's clock agrees with the cluster's.
-    async fn prune(&self, schedule: &Schedule) -> Result<(), Error> {
+    async fn prune(&self) -> Result<(), Error> {
         let now = self.now.min(clock::now().0);
         let retention = Retention {
             cluster: self.cluster.clone(),
             ledger: self.ledger.clone(),
             keep_from: Stamp(now.saturating_sub(u64::from(self.args.keep) * DAY_MS)),
-            tested: schedule.tested_index,
+            tested: Tested::read(&self.args.out, &self.cluster).passed,
         };
         let out = self.args.out.clone();
         self.while_archiving(blocking(move || prune(&out, &retention))).await
@@ -188,8 +189,19 @@ impl Service<'_> {
     }
 
     async fn confirm(&self) -> Result<(), Error> {
+        let backups = BackupFolder::list(&self.args.out)?.backups;
+        let full = backups
+            .iter()
+            .map(|(_, head)| head)
+            .filter(|head| head.cluster == self.cluster && head.base.is_none());
+        let is_test_overdue = Tested::read(&self.args.out, &self.cluster).is_overdue(full, self.now);
+        if is_test_overdue {
+            show::warning(tr!(
+                "the last full backup has not passed a test restore: journalctl -u gongji-backup-test"
+            ));
+        }
         let tell = async |node: &Connection| {
-            let request = v1::ConfirmArchiveRequest { cluster: self.cluster.clone() };
+            let request = v1::ConfirmArchiveRequest { cluster: self.cluster.clone(), is_test_overdue };
             node.cluster().confirm_archive(request).await.map_err(|status| Error::from_status(&status, node))
         };
         try_each_node(&self.args.nodes, tell).await?.freshness.map(drop)

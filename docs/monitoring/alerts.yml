@@ -148,6 +148,13 @@ groups:
         annotations:
           summary: "No backup was stored and verified for 26 hours"
           next: "gongji backup save, then check the job that runs it"
+      - alert: GongjiBackupUntested
+        expr: gongji_warning{about="untested_backup"} > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The last full backup has failed its test restore, or has had none for three days"
+          next: "On the host of the national backup service: journalctl -u gongji-backup-test"
       - alert: GongjiArchiveStalled
         expr: gongji_warning{about="archive"} > 0
         for: 2m

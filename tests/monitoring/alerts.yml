@@ -274,3 +274,11 @@ tests:
         eval_time: 12m
         exp_samples: [{ labels: '{province="41"}', value: 1 }]
       - { expr: 'ALERTS{alertname="GongjiInstitutionUnknown"}', eval_time: 80m, exp_samples: [] }
+  - name: a backup without a test restore
+    interval: 1m
+    input_series:
+      - { series: 'gongji_warning{instance="a", about="untested_backup"}', values: '0x9 1x10' }
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="GongjiBackupUntested",alertstate="firing"})
+        eval_time: 16m
+        exp_samples: [{ labels: '{}', value: 1 }]

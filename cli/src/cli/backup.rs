@@ -13,8 +13,14 @@ use std::path::PathBuf;
 /// The commands of `gongji backup`.
 #[derive(Debug, clap::Subcommand)]
 pub enum BackupCommand {
-    /// Archives the log, and takes, verifies and prunes backups when they are due. Run it every minute
+    /// Archives the log, and takes and prunes backups when they are due. Run it every minute
     Run(RunArgs),
+    /// Restores and audits the service's last full backup, unless it has passed before. Run it every hour
+    Test {
+        /// The folder of the backups
+        #[arg(long, value_name = "DIR")]
+        out: PathBuf,
+    },
     /// Takes a backup of the whole ledger from a running node, if possible from a learner
     Save {
         #[command(flatten)]
@@ -56,6 +62,7 @@ pub enum BackupCommand {
 
 pub fn run(command: BackupCommand) -> Result<Exit> {
     if let BackupCommand::Run(RunArgs { out, .. })
+    | BackupCommand::Test { out }
     | BackupCommand::Save { out, .. }
     | BackupCommand::Log { out, .. } = &command
     {
@@ -69,6 +76,7 @@ pub fn run(command: BackupCommand) -> Result<Exit> {
         BackupCommand::Log { nodes, out } => {
             block_on(backup::archive_log(&nodes, &out).map_err(CliError::from))?
         }
+        BackupCommand::Test { out } => backup::test(&out)?,
         BackupCommand::Inspect { from, output } => backup::inspect(&from, output)?,
         BackupCommand::Verify { choice, scratch } => backup::verify(&choice, scratch.as_deref())?,
     }

@@ -131,6 +131,38 @@ async fn a_restore_ends_at_a_time() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_full_backup_waits_for_no_test_restore_and_one_without_is_reported_and_prunes_no_tested_one() {
+    let mut service = Service::new(20).await;
+    let folder = service.folder.clone();
+    let test = async || gongji(["backup", "test", "--out", text(&folder)]).await;
+    let is_reported = async |service: &Service| {
+        service.nation.run("certs", &["status"]).await.out.contains("has not passed a test restore")
+    };
+    test().await.failed(4, "has taken no full backup");
+    service.run(Duration::ZERO, "7").await;
+    test().await.done("invariants hold");
+    test().await.done("before");
+    for _ in 0..3 {
+        service.run(WEEK, "7").await;
+    }
+    assert_eq!(files(&folder, "backup").len(), 4);
+    assert!(is_reported(&service).await);
+
+    test().await.done("invariants hold");
+    service.run(Duration::from_secs(60), "7").await;
+    assert_eq!(files(&folder, "backup").len(), 2);
+    assert!(!is_reported(&service).await);
+
+    service.run(WEEK, "7").await;
+    let newest = files(&folder, "backup").pop().expect("a backup");
+    let bytes = fs::read(&newest).expect("it is there");
+    fs::write(&newest, &bytes[..bytes.len() - 50]).expect("cut");
+    assert_ne!(test().await.code, 0);
+    service.run(Duration::from_secs(60), "7").await;
+    assert!(is_reported(&service).await);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_stalled_service_is_reported_although_that_of_a_province_works() {
     let mut service = Service::new(1).await;
     service.run(Duration::ZERO, "35").await;

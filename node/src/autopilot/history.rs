@@ -13,7 +13,8 @@ use tokio::time::Instant;
 /// The longest time between two samples of one history. After a longer one, the leader itself was held up.
 const MAX_SAMPLE_GAP: Duration = Duration::from_secs(5);
 /// The warnings that do not keep a node from voting or leading. All others do, also those of later versions.
-const HARMLESS_WARNINGS: [Warning; 6] = [
+const HARMLESS_WARNINGS: [Warning; 7] = [
+    Warning::UntestedBackup,
     Warning::Archive,
     Warning::Backup,
     Warning::Certificate,

@@ -20,6 +20,8 @@ pub(crate) struct Confirmations {
     pub archive: LastTime,
     /// A successful run of the service of this node's province.
     pub provincial_archive: LastTime,
+    /// A run of the national service at which a test restore was overdue.
+    pub overdue_test: LastTime,
 }
 
 impl Confirmations {
@@ -29,6 +31,7 @@ impl Confirmations {
             backup: LastTime::open(data_dir.join("last-backup")),
             archive: LastTime::open(data_dir.join("last-archive")),
             provincial_archive: LastTime::open(data_dir.join("last-provincial-archive")),
+            overdue_test: LastTime::open(data_dir.join("last-overdue-test")),
         }
     }
 }

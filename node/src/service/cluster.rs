@@ -246,6 +246,9 @@ impl pb::cluster_server::Cluster for ClusterService {
         let is_national = Identity::of(request.extensions())?.is_national_operator();
         let last = if is_national { &confirmed.archive } else { &confirmed.provincial_archive };
         super::backup::confirm(&self.shared, &request.get_ref().cluster, last)?;
+        if is_national && request.get_ref().is_test_overdue {
+            confirmed.overdue_test.learn(::ledger::Stamp(last.at_ms()), self.shared.clock.now());
+        }
         Ok(Response::new(pb::ConfirmArchiveResponse {}))
     }
 

@@ -466,6 +466,7 @@ impl pb::peer_server::Peer for PeerService {
             led_ago_ms: led_ago.map(|ago| ago.as_millis() as u64),
             last_backup_ms: self.shared.confirmed.backup.at_ms(),
             last_archive_ms: self.shared.confirmed.archive.at_ms(),
+            last_overdue_test_ms: self.shared.confirmed.overdue_test.at_ms(),
             last_provincial_archive_ms: self.shared.confirmed.provincial_archive.at_ms(),
         }))
     }

@@ -68,6 +68,7 @@ impl Gossip {
     fn learn_backups(&self, node: NodeId, reply: &NodeStatusResponse) {
         let now = self.consensus.time();
         self.confirmed.backup.learn(Stamp(reply.last_backup_ms), now);
+        self.confirmed.overdue_test.learn(Stamp(reply.last_overdue_test_ms), now);
         self.confirmed.archive.learn(Stamp(reply.last_archive_ms), now);
         if province_code(node) == province_code(self.pool.node()) {
             self.confirmed.provincial_archive.learn(Stamp(reply.last_provincial_archive_ms), now);

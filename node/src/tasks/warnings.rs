@@ -96,7 +96,11 @@ impl Warnings {
 
     /// The problems that all nodes know of. Each has them in its metrics, and only the leader in its status.
     pub fn of_cluster(&self) -> Vec<RaisedWarning> {
-        let by_kind = [(Warning::Backup, self.backup_warning()), (Warning::Archive, self.archive_warning())];
+        let by_kind = [
+            (Warning::Backup, self.backup_warning()),
+            (Warning::Archive, self.archive_warning()),
+            (Warning::UntestedBackup, self.test_warning()),
+        ];
         by_kind.into_iter().filter_map(|(kind, text)| Some(RaisedWarning { kind, text: text? })).collect()
     }
 
@@ -204,6 +208,13 @@ impl Warnings {
         let restored = self.founded().filter(|_| awaits_service);
         let minutes = self.age_of(self.confirmed.archive.at().or(restored)?).as_secs() / 60;
         (minutes >= MAX_ARCHIVE_MINUTES).then(|| format!("the national backup service has had no successful run for {minutes} minutes: journalctl -u gongji-backup"))
+    }
+
+    /// It stands until a later run of the service reports nothing.
+    fn test_warning(&self) -> Option<String> {
+        (Some(self.confirmed.overdue_test.at()?) >= self.confirmed.archive.at()).then(|| {
+            "the last full backup has not passed a test restore: journalctl -u gongji-backup-test".to_owned()
+        })
     }
 
     fn provincial_archive_warning(&self) -> Option<String> {

@@ -155,7 +155,10 @@ async fn metrics_are_published_and_those_in_alerts_and_dashboard_exist() {
         .into_inner()
         .cluster;
     operator
-        .confirm_archive(proto::v1::ConfirmArchiveRequest { cluster: cluster.clone() })
+        .confirm_archive(proto::v1::ConfirmArchiveRequest {
+            cluster: cluster.clone(),
+            is_test_overdue: false,
+        })
         .await
         .expect("counted");
     operator.confirm_backup(ConfirmBackupRequest { cluster }).await.expect("counted");

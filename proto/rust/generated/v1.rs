@@ -18871,6 +18871,9 @@ pub struct ConfirmArchiveRequest {
     /// The id of the cluster, as in the heads of the archives.
     #[prost(string, tag = "1")]
     pub cluster: ::prost::alloc::string::String,
+    /// True if the last test restore has failed, or a full backup has had none for three days.
+    #[prost(bool, tag = "2")]
+    pub is_test_overdue: bool,
 }
 impl ::prost::Name for ConfirmArchiveRequest {
     const NAME: &'static str = "ConfirmArchiveRequest";
@@ -18975,6 +18978,8 @@ pub enum Warning {
     SlowDisk = 11,
     /// A backup service has had no successful run for ten minutes.
     Archive = 12,
+    /// The last full backup of the national service has failed its test restore, or has had none for three days.
+    UntestedBackup = 13,
 }
 impl Warning {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -18996,6 +19001,7 @@ impl Warning {
             Self::NoCandidate => "WARNING_NO_CANDIDATE",
             Self::SlowDisk => "WARNING_SLOW_DISK",
             Self::Archive => "WARNING_ARCHIVE",
+            Self::UntestedBackup => "WARNING_UNTESTED_BACKUP",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -19014,6 +19020,7 @@ impl Warning {
             "WARNING_NO_CANDIDATE" => Some(Self::NoCandidate),
             "WARNING_SLOW_DISK" => Some(Self::SlowDisk),
             "WARNING_ARCHIVE" => Some(Self::Archive),
+            "WARNING_UNTESTED_BACKUP" => Some(Self::UntestedBackup),
             _ => None,
         }
     }
@@ -21672,6 +21679,9 @@ pub struct NodeStatusResponse {
     /// The same for the backup service of the sender's province.
     #[prost(uint64, tag = "18")]
     pub last_provincial_archive_ms: u64,
+    /// The last run of the national backup service at which a test restore was overdue.
+    #[prost(uint64, tag = "19")]
+    pub last_overdue_test_ms: u64,
 }
 impl ::prost::Name for NodeStatusResponse {
     const NAME: &'static str = "NodeStatusResponse";

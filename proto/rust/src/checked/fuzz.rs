@@ -92,6 +92,7 @@ fn fuzz_between_nodes() {
                 last_backup_ms: 1_796_000_000_000,
                 last_archive_ms: 0,
                 last_provincial_archive_ms: 0,
+                last_overdue_test_ms: 0,
                 fitness: pb::Fitness::Unspecified.into(),
                 log: Some(pb::Promise { term: 3, last: None, node: 11_000_001 }),
                 membership: Bytes::from_static(&[7; 9]),
