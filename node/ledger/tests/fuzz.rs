@@ -115,16 +115,17 @@ fn fuzz_parts() {
         bytes
     };
     let samples: Vec<Vec<u8>> = state().parts().iter().map(joined).collect();
-    // An application refers to a relation, whose table is loaded earlier.
-    const RELATIONS_TABLE: u8 = 7;
-    const APPLICATIONS_TABLE: u8 = 39;
-    let related: Vec<Vec<u8>> =
-        samples.iter().filter(|sample| sample[1] == RELATIONS_TABLE).cloned().collect();
+    // An application refers to a relation, and a refund to a payment. Their tables are loaded earlier.
+    const EARLIER_TABLES: [(u8, u8); 2] = [(39, 7), (21, 11)];
+    let related = samples.clone();
     fuzz::run(&format("part", "--test ledger fuzz::fuzz_parts", samples), |bytes| {
         let split = bytes.split_first().and_then(|(length, rest)| rest.split_at_checked((*length).into()));
         let Some((name, value)) = split else { return Decoded::Refused("no name".into()) };
         let mut state = State::new();
-        for part in related.iter().filter(|_| name.first() == Some(&APPLICATIONS_TABLE)) {
+        for part in related
+            .iter()
+            .filter(|part| name.first().is_some_and(|table| EARLIER_TABLES.contains(&(*table, part[1]))))
+        {
             let (name, value) = part[1..].split_at(part[0].into());
             state.load_part(name, value).expect("a sample");
         }

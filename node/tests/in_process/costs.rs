@@ -67,7 +67,7 @@ const QUERIES: &[(&str, &str, &str)] = &[
     ("ListPayments", "32", "persons/DAUGHTER/payments?side=SIDE_DONOR"),
     ("ListPayments", "41", "persons/FATHER/payments?side=SIDE_BENEFICIARY"),
     ("ListPositions", "41", "months/MONTH/positions"),
-    ("ListProvinceClearing", "32", "months/MONTH/provinces?province=32"),
+    ("ListProvinceClearing", "32", "months/MONTH/provinces"),
     ("ListRelations", "32", "persons/DAUGHTER/relations?side=SIDE_DONOR"),
     ("Reconcile", "41", "areas/41/days/DAY"),
     ("Reconcile", "41", "areas/410100/days/DAY"),
@@ -162,11 +162,21 @@ impl ColdLedger {
         }
     }
 
+    /// Eviction follows the checkpoint of a new entry, and spares for one round what was used.
+    async fn evict(&self) {
+        let anhui = self.cluster.acting_as(Caller::province("34"));
+        for _ in 0..3 {
+            let again = anhui.register_institution(pharmacy(0), InstitutionKind::Pharmacy, HEFEI, true);
+            self.cluster.done(again).await;
+            self.cluster.node.state().checkpoint().expect("checkpoint");
+        }
+    }
+
     /// The reads of each query.
     async fn measure(&self) -> Vec<usize> {
         let mut counts = Vec::new();
         for &(method, province, path) in QUERIES {
-            self.cluster.node.state().checkpoint().expect("checkpoint");
+            self.evict().await;
             let before = self.reads.load(Ordering::Relaxed);
             self.ask(method, province, path).await;
             counts.push(self.reads.load(Ordering::Relaxed) - before);
@@ -228,7 +238,7 @@ async fn the_records_of_other_parties_make_no_query_read_more() {
     ledger.add_bills(0..200).await;
     let few = ledger.measure().await;
     let reconciliation = few.last().expect("the last row");
-    assert!(*reconciliation > 0, "the records of {SUZHOU} and {ZHENGZHOU} are not read from disk");
+    assert!(*reconciliation > 0, "the records of {SUZHOU} and {ZHENGZHOU} are not read from disk: {few:?}");
 
     ledger.add_bills(200..2_000).await;
     let many_bills = ledger.measure().await;

@@ -131,13 +131,13 @@ impl Checker {
     }
 
     /// Checks that movements add up to the obligations, and that small pages show the same as a
-    /// large one.
+    /// large one, also for a single province.
     fn movements(&self, month: Month) -> CheckResult {
-        let read = |limits: PageLimits| {
+        let read = |province: Option<Province>, limits: PageLimits| {
             let mut rows = vec![];
             let mut after = None;
             loop {
-                let page = movements::page(&self.plain.state, month, None, after, limits);
+                let page = movements::page(&self.plain.state, month, province, after, limits);
                 rows.extend(page.rows);
                 after = page.next;
                 if after.is_none() {
@@ -145,12 +145,17 @@ impl Checker {
                 }
             }
         };
-        let rows = read(PageLimits { transactions: 7, rows: 5 });
+        let small = PageLimits { transactions: 7, rows: 5 };
+        let rows = read(None, small);
         expect_equal(
             "pages of movements",
             &rows,
-            &read(PageLimits { transactions: usize::MAX, rows: usize::MAX }),
+            &read(None, PageLimits { transactions: usize::MAX, rows: usize::MAX }),
         )?;
+        for province in [11, 32, 41, 44].into_iter().filter_map(Province::new) {
+            let own = rows.iter().filter(|row| row.concerns(province)).cloned().collect();
+            expect_equal("the movements of a province", read(Some(province), small), own)?;
+        }
         let mut sums = Obligations::new();
         for row in rows {
             let ObligationSums { charged, refunded } =

@@ -113,7 +113,7 @@ fn a_lost_row_and_a_claim_that_lies_are_found() {
 }
 
 #[test]
-fn a_list_of_keys_without_an_owner_counts_only_if_the_checkpoint_has_its_head() {
+fn a_list_of_keys_counts_only_with_its_owner() {
     for (has_owner, has_head) in [(true, false), (false, true), (false, false)] {
         let dir = memory_dir();
         let store = open(dir.path());
@@ -129,7 +129,7 @@ fn a_list_of_keys_without_an_owner_counts_only_if_the_checkpoint_has_its_head() 
         // The first start may crash before it looks at the keys.
         store.recover(&Steps::default()).expect("whole");
         let manifest = store.recover(&Steps::default()).expect("whole");
-        assert_eq!(store.keys.load(&manifest).expect("readable"), has_owner || has_head);
+        assert_eq!(store.keys.load(&manifest).expect("readable"), has_owner);
     }
 }
 

@@ -193,13 +193,17 @@ fn keys_count_only_for_their_own_checkpoint_and_with_their_own_runs() {
 }
 
 #[test]
-fn version_0_2_0_reads_our_lists_and_we_read_its_own() {
+fn the_keys_of_a_program_with_other_indexes_are_built_again() {
     let dir = memory_dir();
     let (keys, _) = open(dir.path(), 0);
     keys.mark_complete();
     keys.write_changes(vec![(key(68, 1, 0), true)], &Steps::default()).expect("written");
     keys.commit(&manifest(1)).expect("listed");
-    assert_eq!(std::fs::read(keys.list_path(1)).expect("a list"), with_checksum(codec::encode(&vec![1u64])));
-    std::fs::remove_file(keys.owner_path(1)).expect("removed");
-    assert!(open(dir.path(), 1).1, "an upgrade builds no indexes");
+    assert!(open(dir.path(), 1).1);
+
+    // Version 0.6.0 names no number of indexes.
+    let runs: Vec<_> = keys.runs().0.iter().map(|run| (run.number, run.bytes, run.checksum)).collect();
+    let owner = codec::encode(&(manifest(1).applied.index(), manifest(1).digest, runs));
+    std::fs::write(keys.owner_path(1), with_checksum(owner)).expect("written");
+    assert!(!open(dir.path(), 1).1);
 }
