@@ -33,7 +33,7 @@ END
 
 throughput() { # clients
   local ours theirs
-  ours=$("$GONGJI" bench --dir "$folder" --mode unary --clients "$1" --seconds $seconds 2>&1 | awk '/^per second/ { print $3 }')
+  ours=$("$GONGJI" bench --dir "$folder" --mix settle=70,refund=20,set_quota=10 --mode unary --clients "$1" --seconds $seconds 2>&1 | awk '/^per second/ { print $3 }')
   theirs=$(pgbench --no-vacuum --protocol prepared --client "$1" --time $seconds --file "$folder/pay.sql" | awk '/^tps/ { print int($3) }')
   echo "transactions a second, $1 clients: gongji $ours, PostgreSQL $theirs"
 }
@@ -41,7 +41,7 @@ throughput() { # clients
 # Each system's own benchmark sends its largest batches from eight clients.
 batch_throughput() {
   local ours theirs replica file processes=() addresses=--addresses=25460,25461,25462
-  ours=$("$GONGJI" bench --dir "$folder" --batch 8190 --seconds 10 2>&1 | awk '/^per second/ { print $3 }')
+  ours=$("$GONGJI" bench --dir "$folder" --mix settle=70,refund=20,set_quota=10 --batch 8190 --seconds 10 2>&1 | awk '/^per second/ { print $3 }')
   for replica in 0 1 2; do
     file=$folder/$replica.tigerbeetle
     "$TIGERBEETLE" format --cluster=0 --replica-count=3 --replica=$replica "$file"

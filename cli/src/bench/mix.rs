@@ -3,17 +3,26 @@
 use crate::cli_error::nearest;
 use workload::{Kind, Mix};
 
-const KINDS: [(&str, Kind); 3] =
-    [("settle", Kind::Settle), ("refund", Kind::Refund), ("set_quota", Kind::SetQuota)];
+/// The load of a province that follows the manual.
+pub const DEFAULT: &str = "bill=70,revise=20,fund_quota=10";
 
-/// Reads weights by name, such as `settle=70,refund=20,set_quota=10`.
+const KINDS: [(&str, Kind); 6] = [
+    ("bill", Kind::Bill),
+    ("revise", Kind::Revise),
+    ("fund_quota", Kind::FundQuota),
+    ("settle", Kind::Settle),
+    ("refund", Kind::Refund),
+    ("set_quota", Kind::SetQuota),
+];
+
+/// Reads weights by name, such as [`DEFAULT`].
 pub fn parse(text: &str) -> Result<Mix, String> {
     let mut weights = KINDS.map(|(_, kind)| (kind, 0));
     for part in text.split(',') {
-        let (name, weight) = part.split_once('=').ok_or("write it like settle=70,refund=20,set_quota=10")?;
+        let (name, weight) = part.split_once('=').ok_or_else(|| format!("write it like {DEFAULT}"))?;
         let Some(index) = KINDS.iter().position(|(known, _)| *known == name.trim()) else {
             let hint = nearest(name, KINDS.iter().map(|(known, _)| *known));
-            let hint = hint.unwrap_or("settle, refund, set_quota");
+            let hint = hint.unwrap_or("bill, revise, fund_quota");
             return Err(format!("{name:?} is not in the mix; did you mean {hint}?"));
         };
         let (_, slot) = &mut weights[index];
@@ -25,7 +34,7 @@ pub fn parse(text: &str) -> Result<Mix, String> {
     if weights.iter().any(|(_, weight)| *weight > 1_000_000) {
         return Err("a weight is at most 1000000".into());
     }
-    Ok(Mix(weights.to_vec()))
+    Ok(Mix(weights.into_iter().filter(|(_, weight)| *weight > 0).collect()))
 }
 
 #[cfg(test)]
@@ -34,8 +43,8 @@ mod tests {
 
     #[test]
     fn a_mix_is_weights_by_name() {
-        let mix = Mix(vec![(Kind::Settle, 70), (Kind::Refund, 20), (Kind::SetQuota, 10)]);
-        assert_eq!(parse("settle=70,refund=20,set_quota=10"), Ok(mix));
+        let mix = Mix(vec![(Kind::Bill, 70), (Kind::Revise, 20), (Kind::FundQuota, 10)]);
+        assert_eq!(parse(DEFAULT), Ok(mix));
         for bad in ["", "settle", "settle=x", "setle=1", "settle=0", "settle=-1", "settle=99999999"] {
             assert!(parse(bad).is_err(), "{bad}");
         }

@@ -22,8 +22,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use testbed::cluster::{Cluster, ProxyAddresses, READY_TIMEOUT, Settings};
 use testbed::delay::Relays;
-use testbed::setup::{TRANSACTIONS_PER_FAMILY, create_families, register};
-use workload::{Family, Mix, Plan, TrafficProfile};
+use testbed::setup::{create_families, create_funded_families, hold_externally, register};
+use workload::{Family, Kind, Mix, Plan, TrafficProfile};
 
 /// The balance of each donor's account and of each quota, in fen. It is enough for hours of
 /// traffic.
@@ -58,8 +58,8 @@ pub struct BenchArgs {
     /// Hold back everything between two child processes for so many milliseconds, in each direction
     #[arg(long, value_name = "MS", conflicts_with = "addresses", value_parser = clap::value_parser!(u16).range(1..=200))]
     delay: Option<u16>,
-    /// Share of each kind of transaction
-    #[arg(long, default_value = "settle=70,refund=20,set_quota=10", value_parser = mix::parse)]
+    /// Share of each kind of transaction. Accounts are held externally, unless the mix has settle, refund or set_quota
+    #[arg(long, default_value = mix::DEFAULT, value_parser = mix::parse)]
     mix: Mix,
     /// Callers at once [default: 256, with batches 8]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
@@ -184,7 +184,7 @@ async fn measure(args: BenchArgs) -> Result<Exit> {
         account_ratio: 0.0,
         seed,
     };
-    // The benchmark gives accounts to the ledger, and credits them. A node that cannot say has no key.
+    // The benchmark invents persons and their money. A node that cannot say has no key.
     if client.person_keys().await.is_ok_and(|keys| !keys.value.fingerprints.is_empty()) {
         return Err(CliError::usage(tr!(
             "the scheme has been started in this ledger, so it is not one for tests"
@@ -193,14 +193,9 @@ async fn measure(args: BenchArgs) -> Result<Exit> {
         .into());
     }
     let started = Instant::now();
-    register(&client, None, &plan.areas).await.map_err(from_testbed)?;
-    let families = create_families(&client, None, &plan).await.map_err(from_testbed)?;
-    let text = tr!(
-        "{} couples enrolled, credited and bound: {} transactions in {:.1} s",
-        plan.families,
-        plan.families * TRANSACTIONS_PER_FAMILY,
-        started.elapsed().as_secs_f64()
-    );
+    let families = populate(&client, &plan, &args.mix).await.map_err(from_testbed)?;
+    let text =
+        tr!("{} couples enrolled and bound in {:.1} s", plan.families, started.elapsed().as_secs_f64());
     eprintln!("{text}");
 
     let seconds = args.seconds;
@@ -239,6 +234,17 @@ async fn measure(args: BenchArgs) -> Result<Exit> {
         return Ok(exit);
     }
     Ok(exit)
+}
+
+/// Opens the areas, and creates the families with the kind of accounts that the mix is for.
+async fn populate(client: &Client, plan: &Plan, mix: &Mix) -> Result<Arc<[Family]>, testbed::Error> {
+    if mix.0.iter().any(|(kind, _)| matches!(kind, Kind::Settle | Kind::Refund | Kind::SetQuota)) {
+        register(client, None, &plan.areas).await?;
+        return create_families(client, None, plan).await;
+    }
+    hold_externally(client, &plan.areas).await?;
+    register(client, None, &plan.areas).await?;
+    create_funded_families(client, plan).await
 }
 
 /// Starts a cluster. With a delay, its nodes reach one another through relays.

@@ -246,7 +246,7 @@ impl Caller {
                 Mode::Unary | Mode::Batch => self.client.submit(&prepared).await,
             };
             self.record_latency(sent_at);
-            self.record_result(Creation::of(transaction.call), result);
+            self.record_result(Creation::of(transaction), result);
         }
         (self.counts, self.latencies)
     }
@@ -255,9 +255,8 @@ impl Caller {
         while let Some(turn) = self.next_turn().await {
             // A thousand whole transactions would not fit into the processor's cache.
             let transactions = (0..size).map(|_| self.next_transaction());
-            let (creations, batch): (Vec<_>, Vec<_>) = transactions
-                .map(|(transaction, prepared)| (Creation::of(transaction.call), prepared))
-                .unzip();
+            let (creations, batch): (Vec<_>, Vec<_>) =
+                transactions.map(|(transaction, prepared)| (Creation::of(transaction), prepared)).unzip();
             let sent_at = turn.start();
             let results = self.client.submit_batch(&batch).await;
             self.record_latency(sent_at);

@@ -1,7 +1,19 @@
-//! `gongji bench` on a schedule, and with a delay.
+//! `gongji bench` with each load, on a schedule, and with a delay.
 
 use crate::program::{gongji, start_single_node};
 use serde_json::Value;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn each_load_is_done_on_the_accounts_that_it_is_for() {
+    for (flags, is_external) in [("", true), (" --mix settle=70,refund=20,set_quota=10", false)] {
+        let (_dir, cluster) = start_single_node().await;
+        let line = format!("bench --couples 50 --clients 4 --warm-up 0 --seconds 1 -o json{flags}");
+        let found = cluster.gongji(line.split(' ')).await.json(0);
+        assert!(found["done"].as_u64() > Some(0) && found["done"] == found["transactions"], "{found}");
+        let province = cluster.gongji(["query", "province", "32", "-o", "json"]).await.json(0).to_string();
+        assert_eq!(province.contains(r#""outside":true"#), is_external, "{province}");
+    }
+}
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_rate_is_kept_and_waiting_counts_as_latency() {

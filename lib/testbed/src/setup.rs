@@ -92,8 +92,17 @@ pub async fn register(
     })
 }
 
-/// The number of transactions that create one family.
-pub const TRANSACTIONS_PER_FAMILY: usize = 8;
+/// Lets the provinces of these areas hold their accounts externally, unless they have chosen before.
+///
+/// # Errors
+/// The cluster does not answer, or refuses.
+pub async fn hold_externally(client: &Client, areas: &[&str]) -> Result<(), Error> {
+    let choices = areas.iter().map(|area| workload::hold_externally(&area[..2])).collect();
+    submit(client, None, choices, &[Reason::EffectiveInPast]).await.map(drop)
+}
+
+/// The most transactions that create one family.
+const TRANSACTIONS_PER_FAMILY: usize = 8;
 
 /// Creates families in open areas: enrols them, credits their accounts, and binds them.
 ///
@@ -105,9 +114,32 @@ pub async fn create_families(
     plan: &Plan,
 ) -> Result<Arc<[Family]>, Error> {
     let now = now(history);
+    create(client, history, plan, |family| family.enrol(plan.credit, now), |family| family.accept(plan.quota))
+        .await
+}
+
+/// Creates families whose accounts are held externally: enrols them, binds them, and funds their quotas.
+///
+/// # Errors
+/// The cluster does not answer, or refuses.
+pub async fn create_funded_families(client: &Client, plan: &Plan) -> Result<Arc<[Family]>, Error> {
+    let accept = |family: &Family| {
+        let reference = format!("F{}", family.relation);
+        [workload::accept(&family.beneficiary, &family.relation), family.fund_quota(plan.quota, reference)]
+    };
+    create(client, None, plan, Family::enrol_without_credit, accept).await
+}
+
+async fn create(
+    client: &Client,
+    history: Option<&History>,
+    plan: &Plan,
+    enrol: impl Fn(&Family) -> Vec<Request>,
+    accept: impl Fn(&Family) -> [Request; 2],
+) -> Result<Arc<[Family]>, Error> {
     let mut families = plan.families();
     for chunk in families.chunks_mut(BATCH_MAX / TRANSACTIONS_PER_FAMILY) {
-        let enrolled = chunk.iter().flat_map(|family| family.enrol(plan.credit, now)).collect();
+        let enrolled = chunk.iter().flat_map(&enrol).collect();
         submit(client, history, enrolled, &[]).await?;
         let proposed = submit(client, history, chunk.iter().map(Family::propose).collect(), &[]).await?;
         for (family, outcome) in chunk.iter_mut().zip(proposed) {
@@ -115,7 +147,7 @@ pub async fn create_families(
             family.relation =
                 receipt.as_ref().and_then(|receipt| receipt.relation()).unwrap_or_default().into();
         }
-        let accepted = chunk.iter().flat_map(|family| family.accept(plan.quota)).collect();
+        let accepted = chunk.iter().flat_map(&accept).collect();
         // Under the policy of October 2026, the donor has bound her relative alone.
         submit(client, history, accepted, &[Reason::RelationNotPending]).await?;
     }

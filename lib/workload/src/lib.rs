@@ -86,8 +86,18 @@ pub fn register(area: &str) -> Vec<Request> {
 /// Lets the ledger keep the accounts of a province. It is refused with `EFFECTIVE_IN_PAST` if the province has chosen
 /// before, and below the rule level that demands a choice.
 pub fn keep_in_ledger(province: &str) -> Request {
+    choose_keeping(province, false)
+}
+
+/// Lets a province hold its accounts externally. It is refused like [`keep_in_ledger`].
+pub fn hold_externally(province: &str) -> Request {
+    choose_keeping(province, true)
+}
+
+fn choose_keeping(province: &str, outside: bool) -> Request {
     let effective = Some(UNIX_EPOCH.into());
-    let choice = v1::SetAccountKeeping { province: province.into(), effective, ..Default::default() };
+    let choice =
+        v1::SetAccountKeeping { province: province.into(), effective, outside, ..Default::default() };
     (Caller::National, Call::SetAccountKeeping(choice))
 }
 
@@ -163,18 +173,22 @@ pub fn person(rng: &mut impl RngExt) -> String {
 
 /// Enrols a person, who opens the wallet. An employee's account gets some money.
 pub fn enrol(person: &str, insurance: Insurance, area: &str, fen: u64, now: SystemTime) -> Vec<Request> {
-    let id = person.to_owned();
-    let insured = insurance.into();
-    let enrolled =
-        v1::EnrolPerson { person: id.clone(), insurance: insured, area: area.into(), retired: false };
-    let mut requests = vec![
-        (Caller::agency(area), Call::EnrolPerson(enrolled)),
-        (Caller::person(person), Call::ActivateWallet(v1::ActivateWallet { person: id })),
-    ];
+    let mut requests = enrol_without_credit(person, insurance, area);
     if insurance == Insurance::Employee {
         requests.push(credit(person, area, fen, now));
     }
     requests
+}
+
+fn enrol_without_credit(person: &str, insurance: Insurance, area: &str) -> Vec<Request> {
+    let id = person.to_owned();
+    let insured = insurance.into();
+    let enrolled =
+        v1::EnrolPerson { person: id.clone(), insurance: insured, area: area.into(), retired: false };
+    vec![
+        (Caller::agency(area), Call::EnrolPerson(enrolled)),
+        (Caller::person(person), Call::ActivateWallet(v1::ActivateWallet { person: id })),
+    ]
 }
 
 /// One of two people proposes that the donor helps the beneficiary.
@@ -231,6 +245,19 @@ impl Family {
     pub fn enrol(&self, fen: u64, now: SystemTime) -> Vec<Request> {
         let donor = enrol(&self.donor, Insurance::Employee, self.donor_area, fen, now);
         [donor, enrol(&self.beneficiary, self.insurance, self.area, fen, now)].concat()
+    }
+
+    /// Enrols both, where the province holds the accounts.
+    pub fn enrol_without_credit(&self) -> Vec<Request> {
+        let donor = enrol_without_credit(&self.donor, Insurance::Employee, self.donor_area);
+        [donor, enrol_without_credit(&self.beneficiary, self.insurance, self.area)].concat()
+    }
+
+    /// The donor's agency funds quota from its own book, in which the freeze has this name.
+    pub fn fund_quota(&self, fen: u64, reference: String) -> Request {
+        let relation = self.relation.clone();
+        let call = v1::FundQuota { relation, amount: yuan(fen).to_string(), reference, ..Default::default() };
+        (Caller::agency(self.donor_area), Call::FundQuota(call))
     }
 
     /// The donor proposes a relation.
@@ -300,6 +327,30 @@ mod tests {
         // 2026-11-30T16:00:00Z is midnight in China.
         let at = |seconds: u64| month_of(UNIX_EPOCH + Duration::from_secs(seconds));
         assert_eq!((at(1_796_054_399), at(1_796_054_400)), ("2026-11".to_owned(), "2026-12".to_owned()));
+    }
+
+    #[test]
+    fn a_revision_lowers_a_bill_that_was_paid() {
+        let plan =
+            Plan { areas: vec!["320500"], families: 5, credit: 0, quota: 1, account_ratio: 0.0, seed: 7 };
+        let mix = Mix(vec![(Kind::Bill, 1), (Kind::Revise, 1)]);
+        let profile = TrafficProfile { mix, max_amount: 900, all_or_nothing_ratio: 0.0, unusual_ratio: 0.0 };
+        let mut traffic = Traffic::new(plan.families().into(), profile, plan.seed);
+        let mut bills = std::collections::BTreeMap::new();
+        for index in 0..200 {
+            let (caller, call) = traffic.next_request(UNIX_EPOCH);
+            let Call::ReviseBill(bill) = call.clone() else { panic!("{call:?}") };
+            let fen = bill.amount.parse::<Yuan>().expect("an amount").fen();
+            match bills.insert(bill.bill, (caller.clone(), bill.revision, fen)) {
+                Some((issuer, revision, before)) => {
+                    assert_eq!((&caller, bill.revision), (&issuer, revision + 1));
+                    assert!(fen < before);
+                }
+                None => assert_eq!(bill.revision, 1),
+            }
+            traffic.record_done(&transaction((caller, call)), index, 0);
+        }
+        assert!(bills.values().any(|(_, revision, _)| *revision > 2), "no bill was revised twice");
     }
 
     #[test]

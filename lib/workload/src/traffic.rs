@@ -1,4 +1,4 @@
-//! The random workload of a country: payments, refunds, holds, and changes of relations and quotas.
+//! The random workload of a country: bills, payments, refunds, holds, and changes of relations and quotas.
 
 use crate::{
     Family, Request, accept, credit, hospital, person, pharmacy, propose, reduce_quota, refund, release,
@@ -12,11 +12,17 @@ use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 use std::collections::VecDeque;
 use std::sync::Arc;
-use std::time::{Duration, SystemTime};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 /// The kind of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
+    /// The first revision of a bill is sent.
+    Bill,
+    /// A later revision lowers a bill, or cancels it.
+    Revise,
+    /// A province funds quota from an account that it holds.
+    FundQuota,
     /// A personal share is paid.
     Settle,
     /// A settlement is undone, in part or whole.
@@ -70,6 +76,25 @@ pub struct RefundablePayment {
     refundable: u64,
 }
 
+/// The last revision of a bill.
+#[derive(Clone, Debug)]
+pub struct Bill {
+    issuer: Caller,
+    number: String,
+    revision: u32,
+    beneficiary: String,
+    fen: u64,
+}
+
+impl Bill {
+    fn into_request(self) -> Request {
+        let Bill { issuer, number: bill, revision, beneficiary, fen } = self;
+        let amount = yuan(fen).to_string();
+        let call = v1::ReviseBill { bill, revision, beneficiary, amount, exact: true, ..Default::default() };
+        (issuer, Call::ReviseBill(call))
+    }
+}
+
 /// A hold that can be confirmed or voided.
 #[derive(Clone, Debug)]
 struct Hold {
@@ -87,6 +112,7 @@ struct Offer {
 /// The thing that a request creates if it is done, as far as later requests need it.
 #[derive(Clone, Debug)]
 pub enum Creation {
+    Bill(Bill),
     Payment { refunder: Caller, fen: u64 },
     Hold { institution: String },
     Offer { relation: String },
@@ -95,10 +121,20 @@ pub enum Creation {
 }
 
 impl Creation {
-    pub fn of(call: Option<Call>) -> Creation {
+    pub fn of(transaction: v1::Transaction) -> Creation {
         let paid =
             |refunder, amount: &str| Creation::Payment { refunder, fen: amount.parse().map_or(0, Yuan::fen) };
-        match call {
+        let caller = transaction.caller.and_then(|caller| caller.who);
+        match transaction.call {
+            Some(Call::ReviseBill(call)) if let Some(v1::caller::Who::Institution(issuer)) = caller => {
+                Creation::Bill(Bill {
+                    issuer: Caller::Institution(issuer),
+                    number: call.bill,
+                    revision: call.revision,
+                    beneficiary: call.beneficiary,
+                    fen: call.amount.parse().map_or(0, Yuan::fen),
+                })
+            }
             Some(Call::Settle(call)) => paid(Caller::Institution(call.institution), &call.amount),
             Some(Call::PayPremium(call)) => paid(Caller::Person(call.beneficiary), &call.amount),
             Some(Call::AuthoriseSpend(call)) => Creation::Hold { institution: call.institution },
@@ -111,7 +147,7 @@ impl Creation {
     }
 }
 
-/// Payments that are remembered for refunds.
+/// Payments that are remembered for refunds, and bills for revisions.
 const MAX_PAYMENTS: usize = 1_000;
 /// New relations, holds and offers that are remembered.
 const MAX_RECENT: usize = 16;
@@ -123,6 +159,7 @@ pub struct Traffic {
     pub rng: SmallRng,
     profile: TrafficProfile,
     payments: Vec<RefundablePayment>,
+    bills: Vec<Bill>,
     /// Relations between people of different families.
     new_relations: VecDeque<Family>,
     holds: VecDeque<Hold>,
@@ -136,15 +173,16 @@ impl Traffic {
             rng: SmallRng::seed_from_u64(seed),
             profile,
             payments: Vec::new(),
+            bills: Vec::new(),
             new_relations: VecDeque::new(),
             holds: VecDeque::new(),
             offers: VecDeque::new(),
         }
     }
 
-    /// The next request. If there is nothing to refund, to confirm or to accept, somebody pays.
+    /// The next request. If there is nothing to revise, to refund, to confirm or to accept, somebody pays.
     pub fn next_request(&mut self, now: SystemTime) -> Request {
-        let Traffic { families, rng, profile, payments, new_relations, holds, offers } = self;
+        let Traffic { families, rng, profile, payments, bills, new_relations, holds, offers } = self;
         let Mix(weights) = &profile.mix;
         let (kind, _) =
             *weights.choose_weighted(rng, |(_, weight)| *weight).expect("a mix has a weight above 0");
@@ -158,8 +196,26 @@ impl Traffic {
 
         match kind {
             // They have no relation yet.
-            Kind::Accept | Kind::Release | Kind::SetQuota | Kind::ReduceQuota if relation.is_empty() => {
+            Kind::Accept | Kind::Release | Kind::SetQuota | Kind::ReduceQuota | Kind::FundQuota
+                if relation.is_empty() =>
+            {
                 family.propose()
+            }
+            Kind::FundQuota => family.fund_quota(fen, unique_name(rng, now)),
+            Kind::Revise if !bills.is_empty() => {
+                // It is remembered again when this revision is done.
+                let bill = bills.swap_remove(rng.random_range(0..bills.len()));
+                let fen = if rng.random() { 0 } else { rng.random_range(0..bill.fen) };
+                Bill { revision: bill.revision + 1, fen, ..bill }.into_request()
+            }
+            Kind::Bill | Kind::Revise => {
+                let issuer = Caller::Institution(if rng.random() {
+                    hospital(family.area)
+                } else {
+                    pharmacy(family.area)
+                });
+                let number = unique_name(rng, now);
+                Bill { issuer, number, revision: 1, beneficiary: beneficiary.clone(), fen }.into_request()
             }
             Kind::Propose => propose(donor, donor, &stranger.beneficiary),
             Kind::Accept => accept(beneficiary, relation),
@@ -266,7 +322,7 @@ impl Traffic {
 
     /// Remembers what a request has created. Its id is the position of the request in the log.
     pub fn record_done(&mut self, transaction: &v1::Transaction, index: u64, offset: u32) {
-        self.record_creation(Creation::of(transaction.call.clone()), index, offset);
+        self.record_creation(Creation::of(transaction.clone()), index, offset);
     }
 
     /// Like [`Traffic::record_done`], for a caller that has not kept the transaction.
@@ -274,8 +330,10 @@ impl Traffic {
         let id = [itoa::Buffer::new().format(index), "-", itoa::Buffer::new().format(offset)].concat();
         match creation {
             Creation::Payment { refunder, fen } => {
-                self.remember_payment(RefundablePayment { payment: id, refunder, fen, refundable: fen })
+                let payment = RefundablePayment { payment: id, refunder, fen, refundable: fen };
+                remember(&mut self.payments, payment, &mut self.rng)
             }
+            Creation::Bill(bill) if bill.fen > 0 => remember(&mut self.bills, bill, &mut self.rng),
             Creation::Hold { institution } => push_recent(&mut self.holds, Hold { id, institution }),
             Creation::Offer { relation } => push_recent(&mut self.offers, Offer { id, relation }),
             Creation::Relation { donor, beneficiary } => {
@@ -289,17 +347,23 @@ impl Traffic {
                     push_recent(&mut self.new_relations, stranger);
                 }
             }
-            Creation::Nothing => {}
+            Creation::Bill(_) | Creation::Nothing => {}
         }
     }
+}
 
-    /// Adds a payment. Once there are enough, it replaces a random one.
-    fn remember_payment(&mut self, payment: RefundablePayment) {
-        if self.payments.len() < MAX_PAYMENTS {
-            self.payments.push(payment);
-        } else {
-            self.payments[self.rng.random_range(0..MAX_PAYMENTS)] = payment;
-        }
+/// The name of a bill or a freeze. The time keeps it apart from those of an earlier run with the same seed.
+fn unique_name(rng: &mut SmallRng, now: SystemTime) -> String {
+    let seconds = now.duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
+    format!("{seconds}{:016x}", rng.random::<u64>())
+}
+
+/// Adds an item. Once there are enough, it replaces a random one.
+fn remember<T>(items: &mut Vec<T>, item: T, rng: &mut SmallRng) {
+    if items.len() < MAX_PAYMENTS {
+        items.push(item);
+    } else {
+        items[rng.random_range(0..MAX_PAYMENTS)] = item;
     }
 }
 

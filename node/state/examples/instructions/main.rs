@@ -61,7 +61,7 @@ fn payments(state: &State) -> Vec<Entry> {
     let entries = (0..PAYMENTS).step_by(PAYMENTS_PER_ENTRY as usize).zip(first_index..);
     let entry = |(first, index)| {
         let families = (first..first + PAYMENTS_PER_ENTRY).map(|number| number * (FAMILIES / PAYMENTS));
-        entry(index, families.map(|family| requests::settle(family, index)).collect())
+        entry(index, families.map(|family| requests::bill(family, index)).collect())
     };
     entries.map(entry).collect()
 }

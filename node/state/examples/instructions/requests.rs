@@ -1,14 +1,12 @@
 //! The requests of families whose donors live in Suzhou, and whose beneficiaries pay in Zhengzhou.
 
-use ledger::command::{
-    Credential, CredentialKind, Expiry, InstitutionKind, Insurance, Invoice, Kinship, KinshipScope, Spend,
-};
+use ledger::command::{Expiry, InstitutionKind, Insurance, Kinship, KinshipScope};
 use ledger::rules::{
-    AcceptRelation, ActivateRules, ActivateWallet, CreditAccount, EnrolPerson, Genesis, ProposeRelation,
-    RegisterArea, RegisterInstitution, RegisterProvince, SetAreaOpen, SetQuota, Settle,
+    AcceptRelation, ActivateRules, ActivateWallet, EnrolPerson, FundQuota, Genesis, ProposeRelation,
+    RegisterArea, RegisterInstitution, RegisterProvince, ReviseBill, SetAreaOpen,
 };
 use ledger::{
-    Area, Call, Caller, Fen, Institution, MedType, Person, Policy, Reference, RelationId, RequestId, Stamp,
+    Area, Call, Caller, Fen, Institution, Person, Policy, Reference, RelationId, RequestId, Stamp,
     Transaction,
 };
 
@@ -80,7 +78,7 @@ pub fn begin() -> Vec<Request> {
             Call::SetAccountKeeping(ledger::rules::SetAccountKeeping {
                 province,
                 effective: stamp(0),
-                outside: false,
+                outside: true,
                 application_seconds: None,
             }),
             Call::RegisterArea(RegisterArea { area }),
@@ -98,7 +96,7 @@ pub fn begin() -> Vec<Request> {
     requests
 }
 
-/// Enrols both persons of a family, and credits the donor's account.
+/// Enrols both persons of a family.
 pub fn enrol(family: u32) -> Vec<Request> {
     let mut requests = Vec::new();
     for (person, insurance, area) in [
@@ -109,8 +107,6 @@ pub fn enrol(family: u32) -> Vec<Request> {
         requests.push((Caller::Agency(area), Call::EnrolPerson(enrolment)));
         requests.push((Caller::Person(person), Call::ActivateWallet(ActivateWallet { person })));
     }
-    let credit = CreditAccount { person: donor(family), amount: yuan(5_000), period: START.month() };
-    requests.push((Caller::Agency(suzhou()), Call::CreditAccount(credit)));
     requests
 }
 
@@ -127,28 +123,30 @@ pub fn propose(family: u32) -> Request {
     (Caller::Person(donor(family)), Call::ProposeRelation(proposal))
 }
 
-/// The beneficiary accepts, and the donor sets a quota.
+/// The beneficiary accepts, and the donor's agency funds a quota.
 pub fn accept(family: u32, relation: RelationId) -> [Request; 2] {
-    let quota = SetQuota { relation, amount: yuan(1_000), expiry: Expiry::Keep };
+    let reference = Reference::new(&format!("F{family:08}")).expect("a short name");
+    let quota = FundQuota { relation, amount: yuan(1_000), reference, expiry: Expiry::Keep, imported: false };
     [
         (Caller::Person(beneficiary(family)), Call::AcceptRelation(AcceptRelation { relation })),
-        (Caller::Person(donor(family)), Call::SetQuota(quota)),
+        (Caller::Agency(suzhou()), Call::FundQuota(quota)),
     ]
 }
 
-/// The hospital takes the beneficiary's share of a bill from the quota, in this log entry.
-pub fn settle(family: u32, index: u64) -> Request {
-    let bill = Reference::new(&format!("S{index:08}{family:08}"));
-    let spend = Spend {
+/// The hospital takes the beneficiary's share of a new bill from the quota, in this log entry.
+pub fn bill(family: u32, index: u64) -> Request {
+    let revision = ReviseBill {
+        bill: Reference::new(&format!("S{index:08}{family:08}")).expect("a short name"),
+        revision: 1,
         beneficiary: beneficiary(family),
-        credential: Credential { kind: CredentialKind::ElectronicCode, holder: beneficiary(family) },
-        institution: hospital(),
-        med_type: MedType::OUTPATIENT,
         amount: yuan(20),
-        use_own_account: true,
-        all_or_nothing: true,
-        quota_first: false,
-        invoice: Some(Box::new(Invoice { bill, ..Invoice::default() })),
+        exact: true,
+        premium: None,
+        year: 0,
+        med_type: None,
+        reference: None,
+        total: None,
+        fund: None,
     };
-    (Caller::Institution(hospital()), Call::Settle(Settle(spend)))
+    (Caller::Institution(hospital()), Call::ReviseBill(revision))
 }
