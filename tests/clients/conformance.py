@@ -58,7 +58,12 @@ MISTAKES = [
     (SETTLE, "send(row, share, false, deadline); row.unsentSince = null;", "lost-answer", "The first try held"),
     ("resendFor(transaction, bill.person, deadline);", "", "lost-answer", "rows before new aid"),
     ("at == 0 || at == restoredAt", "at >= 0", "lost-bill", "the recent rows of all patients"),
-    ("(row.revision, amount, exact)", '(row.revision, amount, exact).toBuilder().setMedType("").build()', "pay", "med_type"),
+    (
+        "(row.revision, amount, exact)",
+        '(row.revision, amount, exact).toBuilder().setMedType("").build()',
+        "pay",
+        "med_type",
+    ),
     ("(row, aid, true, deadline())", "(row, aid, true, deadline() + 4_000_000_000L)", "lost-reversal", "Give up after"),
     ("table.mark(row, row.revision + 1);", "table.mark(row, Math.max(row.revision, 1));", "lost-answer", "two amounts"),
     ("at == 0 || at == restoredAt", "at >= 0", "restore", "At a new restored_at"),

@@ -87,7 +87,10 @@ impl Notes {
             at,
             told: None,
         });
-        let first = self.tries(call).next().map_or(at, |sent| sent.at);
+        // An answer ends a wait, and so does another revision of the bill.
+        let of_bill = self.revisions.iter().rev().filter(|sent| sent.bill == call.revision.bill);
+        let tries = of_bill.take_while(|sent| sent.revision == revision && sent.told.is_none());
+        let first = tries.last().map_or(at, |sent| sent.at);
         self.longest_wait = self.longest_wait.max(at - first);
     }
 
