@@ -21,7 +21,7 @@ pub(crate) struct Retention {
     /// The id of the ledger's first cluster.
     pub ledger: String,
     pub keep_from: Stamp,
-    /// The index of the last backup that has passed its test restore, if that is known.
+    /// The index of the last backup that has passed its test restore. Without one, nothing is deleted.
     pub tested: Option<u64>,
 }
 
@@ -43,7 +43,7 @@ pub(crate) fn prune(out: &Path, retention: &Retention) -> Result<(), CliError> {
         let mut folder = BackupFolder::list(out).map_err(from_fault)?;
         folder
             .backups
-            .retain(|(_, head)| head.cluster != *cluster || tested.is_none_or(|index| head.index <= index));
+            .retain(|(_, head)| head.cluster != *cluster || tested.is_some_and(|index| head.index <= index));
         let Some((path, oldest)) = folder.full_backup_before(cluster, *keep_from) else { return Ok(()) };
         let former = retention.former_clusters(&folder, oldest);
         let mut outdated: Vec<PathBuf> =

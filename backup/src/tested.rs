@@ -30,7 +30,7 @@ impl Tested {
         out.join(format!("{cluster}.tested"))
     }
 
-    /// A lost or damaged file only causes another test.
+    /// A lost or damaged file causes another test, and nothing is pruned until that has passed.
     pub fn read(out: &Path, cluster: &str) -> Tested {
         let bytes = std::fs::read(Tested::path(out, cluster)).unwrap_or_default();
         serde_json::from_slice(&bytes).unwrap_or_default()

@@ -164,6 +164,7 @@ async fn the_service_archives_every_run_and_backs_up_and_prunes_when_due() {
     let run = async |area: &str, keep: &str| {
         let index = cluster.done(cluster.national().register_area(area)).await.index;
         cluster.gongji(["backup", "run", "--out", text(&folder), "--keep", keep]).await.done("");
+        gongji(["backup", "test", "--out", text(&folder)]).await.done("");
         gongji(["backup", "verify", "--from", text(&folder)]).await.done(&format!("at index {index},"));
         ["backup", "changes"].map(|extension| files(&folder, extension).len())
     };

@@ -39,6 +39,10 @@ impl Service {
         index
     }
 
+    async fn test(&self) {
+        gongji(["backup", "test", "--out", text(&self.folder)]).await.done("invariants hold");
+    }
+
     async fn verify(&self, until: impl ToString) -> CommandOutput {
         gongji(["backup", "verify", "--from", text(&self.folder), "--until", &until.to_string()]).await
     }
@@ -51,6 +55,7 @@ async fn one_wrong_clock_prunes_nothing() {
         let mut service = Service::new(weeks_behind).await;
         for pause in [Duration::ZERO, WEEK, WEEK, last_pause] {
             service.run(pause, "35").await;
+            service.test().await;
         }
         assert_eq!(files(&service.folder, "backup").len(), 4);
     }
@@ -63,6 +68,7 @@ async fn pruning_needs_no_new_backup_and_does_not_rely_on_a_damaged_one() {
     for _ in 0..4 {
         indexes.push(service.run(WEEK, "35").await);
     }
+    service.test().await;
     let backups = files(&service.folder, "backup");
     let bytes = fs::read(&backups[2]).expect("the backup of last week");
     fs::write(&backups[2], &bytes[..bytes.len() - 50]).expect("cut");
@@ -147,6 +153,9 @@ async fn a_full_backup_waits_for_no_test_restore_and_one_without_is_reported_and
     }
     assert_eq!(files(&folder, "backup").len(), 4);
     assert!(is_reported(&service).await);
+    fs::remove_file(files(&folder, "tested").remove(0)).expect("the result of the test is lost");
+    service.run(Duration::from_secs(60), "7").await;
+    assert_eq!(files(&folder, "backup").len(), 4);
 
     test().await.done("invariants hold");
     service.run(Duration::from_secs(60), "7").await;
