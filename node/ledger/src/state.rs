@@ -34,6 +34,7 @@ mod aliases;
 mod application;
 mod balances;
 mod booking;
+mod by_area;
 mod by_party;
 mod case;
 mod clearing;
@@ -118,6 +119,8 @@ use alloc::vec::Vec;
 use core::cmp::Reverse;
 use core::ops::Bound;
 
+/// The number of an institution.
+pub type InstitutionNo = RecordNo<InstitutionRecord>;
 /// The number of a person.
 pub type PersonNo = RecordNo<PersonRecord>;
 /// The number of a relation.
@@ -152,6 +155,8 @@ pub(crate) type ByPerson<R> = KeySet<(PersonNo, Reverse<RecordNo<R>>)>;
 
 /// The table number of the ledger's own record in the names of parts.
 pub const LEDGER_TABLE: u8 = 1;
+/// The table number of the remembered answers.
+pub const REQUESTS_TABLE: u8 = 13;
 
 /// The whole state.
 #[derive(Clone, Debug, Default)]
@@ -311,6 +316,14 @@ pub struct State {
     payments_by_party: KeySet<(PartyKey, PaymentNo)>,
     /// Refunds by their institutions and areas.
     refunds_by_party: KeySet<(PartyKey, RefundNo)>,
+    /// Institutions by the provinces of their codes.
+    institutions_by_province: KeySet<(Province, InstitutionNo)>,
+    /// Persons by the areas that insure them and keep their accounts.
+    persons_by_area: KeySet<(Area, PersonNo)>,
+    /// Moves by the area that had kept the account, and by person.
+    moves_by_area: KeySet<(Area, PersonNo, MoveNo)>,
+    /// Persons who have survived a join or lost an id.
+    pub(crate) corrected_persons: KeySet<PersonNo>,
 }
 
 impl State {

@@ -121,6 +121,11 @@ impl<K, R> Table<K, R> {
         RecordNo::new(self.len())
     }
 
+    /// The number of the record with this row id, or the next number if there is none.
+    pub fn number_of_row(&self, row_id: usize) -> RecordNo<R> {
+        RecordNo::new(row_id.min(self.len()))
+    }
+
     /// True if there are no records.
     pub fn is_empty(&self) -> bool {
         self.len() == 0

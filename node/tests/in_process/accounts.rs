@@ -75,7 +75,8 @@ async fn accounts_and_references_are_shown_to_their_keepers_only() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_list_stays_at_its_index_while_the_ledger_and_its_files_change() {
-    const PERSONS: usize = 4_500;
+    // Each area has more persons than one step reads.
+    const PERSONS: usize = 8_500;
     let dir = tempfile::tempdir().expect("a folder");
     let mut settings = settings(NODE, dir.path());
     settings.state.memory_bytes = Some(1 << 20);
@@ -114,7 +115,7 @@ async fn a_list_stays_at_its_index_while_the_ledger_and_its_files_change() {
     let (code, list) = http.get("/v1/areas/320101/accounts").await;
     assert_eq!((code, list["rows"].as_array().map(Vec::len)), (200, Some(PERSONS / 2)));
     let (_, sums) = http.get("/v1/provinces/32/accounts?totals_only=true").await;
-    assert_eq!((&sums["totals"]["count"], &sums["totals"]["credited"]), (&"4501".into(), &"0.05".into()));
+    assert_eq!((&sums["totals"]["count"], &sums["totals"]["credited"]), (&"8501".into(), &"0.05".into()));
     assert_eq!(sums["rows"], serde_json::json!([]));
     cluster.node.shutdown().await;
 }

@@ -20,63 +20,66 @@ const HEFEI: &str = "340100";
 /// The reads by which a query may differ, because its records come to lie in other chunks.
 const SLACK: usize = 3;
 
-/// Each query, with the province that asks it and its path. The paths of the three that are posted are empty.
+const JIANGSU: &str = "province/32";
+const HENAN: &str = "province/41";
+
+/// Each query, with the name that asks it and its path. The paths of the three that are posted are empty.
 const QUERIES: &[(&str, &str, &str)] = &[
-    ("CheckDonors", "41", ""),
-    ("FindEnrolled", "41", ""),
-    ("FindPayment", "41", "institutions/HOSPITAL/payments/S1"),
-    ("Forecast", "41", ""),
-    ("GetActivity", "41", "activity?latest=1&institution=HOSPITAL"),
-    ("GetApplication", "32", "applications/1-0"),
-    ("GetArea", "41", "areas/410100"),
-    ("GetBalances", "32", "persons/DAUGHTER/balances"),
-    ("GetBill", "41", "bills/HOSPITAL/S1"),
-    ("GetBooking", "32", "areas/320500/bookings/none"),
-    ("GetCalendar", "41", "calendars/2027"),
-    ("GetCase", "41", "cases/1-0"),
-    ("GetDecision", "41", "decisions/PAYMENT"),
-    ("GetFund", "32", "provinces/32/fund"),
-    ("GetHold", "41", "holds/1-0"),
-    ("GetInstitution", "41", "institutions/HOSPITAL"),
-    ("GetOffer", "41", "offers/1-0"),
-    ("GetPayment", "41", "payments/PAYMENT"),
-    ("GetPeriod", "41", "months/MONTH"),
-    ("GetPerson", "41", "persons/FATHER"),
-    ("GetPersonKeys", "41", "person-keys"),
-    ("GetPolicy", "41", "policy"),
-    ("GetProvince", "41", "provinces/41"),
-    ("GetRefund", "41", "refunds/1-0"),
-    ("GetRelation", "32", "relations/RELATION"),
-    ("GetRestore", "41", "restore"),
-    ("GetSpendable", "41", "persons/FATHER/spendable"),
-    ("GetStatistics", "41", "statistics/MONTH"),
-    ("GetTariff", "41", "areas/410100/tariffs/PREMIUM_RESIDENT/2027"),
-    ("ListAccounts", "32", "provinces/32/accounts"),
-    ("ListAid", "32", "months/MONTH/aid"),
-    ("ListAid", "41", "months/MONTH/aid"),
-    ("ListApplications", "32", "persons/DAUGHTER/applications"),
-    ("ListBookAccounts", "32", "provinces/32/book-accounts"),
-    ("ListBookings", "32", "persons/DAUGHTER/bookings"),
-    ("ListClearing", "32", "months/MONTH/clearing?province=32"),
-    ("ListDecisions", "41", "decisions?name=gateway/41"),
-    ("ListGrants", "32", "persons/DAUGHTER/grants"),
-    ("ListInstitutions", "41", "provinces/41/institutions"),
-    ("ListMovements", "32", "months/MONTH/movements?province=32"),
-    ("ListMovements", "41", "months/MONTH/movements?area=410100"),
-    ("ListObligations", "32", "months/MONTH/obligations?payer_province=32"),
-    ("ListPayments", "32", "persons/DAUGHTER/payments?side=SIDE_DONOR"),
-    ("ListPayments", "41", "persons/FATHER/payments?side=SIDE_BENEFICIARY"),
-    ("ListPositions", "41", "months/MONTH/positions"),
-    ("ListProvinceClearing", "32", "months/MONTH/provinces"),
-    ("ListRelations", "32", "persons/DAUGHTER/relations?side=SIDE_DONOR"),
-    ("Reconcile", "41", "areas/41/days/DAY"),
-    ("Reconcile", "41", "areas/410100/days/DAY"),
-    ("Reconcile", "41", "institutions/HOSPITAL/days/DAY"),
+    ("CheckDonors", HENAN, ""),
+    ("FindEnrolled", HENAN, ""),
+    ("FindPayment", HENAN, "institutions/HOSPITAL/payments/S1"),
+    ("Forecast", HENAN, ""),
+    // A province also gets the figures of the nation, which count the payments of the last two minutes.
+    ("GetActivity", "agency/320500", "activity?latest=20"),
+    ("GetActivity", "agency/410100", "activity?latest=20&institution=HOSPITAL"),
+    ("GetActivity", "institution/HOSPITAL", "activity?latest=20&day=DAY"),
+    ("GetApplication", JIANGSU, "applications/1-0"),
+    ("GetArea", HENAN, "areas/410100"),
+    ("GetBalances", JIANGSU, "persons/DAUGHTER/balances"),
+    ("GetBill", HENAN, "bills/HOSPITAL/S1"),
+    ("GetBooking", JIANGSU, "areas/320500/bookings/none"),
+    ("GetCalendar", HENAN, "calendars/2027"),
+    ("GetCase", HENAN, "cases/1-0"),
+    ("GetDecision", HENAN, "decisions/PAYMENT"),
+    ("GetFund", JIANGSU, "provinces/32/fund"),
+    ("GetHold", HENAN, "holds/1-0"),
+    ("GetInstitution", HENAN, "institutions/HOSPITAL"),
+    ("GetOffer", HENAN, "offers/1-0"),
+    ("GetPayment", HENAN, "payments/PAYMENT"),
+    ("GetPeriod", HENAN, "months/MONTH"),
+    ("GetPerson", HENAN, "persons/FATHER"),
+    ("GetPersonKeys", HENAN, "person-keys"),
+    ("GetPolicy", HENAN, "policy"),
+    ("GetProvince", HENAN, "provinces/41"),
+    ("GetRefund", HENAN, "refunds/1-0"),
+    ("GetRelation", JIANGSU, "relations/RELATION"),
+    ("GetRestore", HENAN, "restore"),
+    ("GetSpendable", HENAN, "persons/FATHER/spendable"),
+    ("GetStatistics", HENAN, "statistics/MONTH"),
+    ("GetTariff", HENAN, "areas/410100/tariffs/PREMIUM_RESIDENT/2027"),
+    ("ListAccounts", "agency/320500", "areas/320500/accounts"),
+    ("ListAccounts", JIANGSU, "provinces/32/accounts"),
+    ("ListAid", JIANGSU, "months/MONTH/aid"),
+    ("ListAid", HENAN, "months/MONTH/aid"),
+    ("ListApplications", JIANGSU, "persons/DAUGHTER/applications"),
+    ("ListBookAccounts", JIANGSU, "provinces/32/book-accounts"),
+    ("ListBookings", JIANGSU, "persons/DAUGHTER/bookings"),
+    ("ListClearing", JIANGSU, "months/MONTH/clearing?province=32"),
+    ("ListDecisions", HENAN, "decisions?name=gateway/41"),
+    ("ListGrants", JIANGSU, "persons/DAUGHTER/grants"),
+    ("ListInstitutions", HENAN, "provinces/41/institutions"),
+    ("ListMovements", JIANGSU, "months/MONTH/movements?province=32"),
+    ("ListMovements", HENAN, "months/MONTH/movements?area=410100"),
+    ("ListObligations", JIANGSU, "months/MONTH/obligations?payer_province=32"),
+    ("ListPayments", JIANGSU, "persons/DAUGHTER/payments?side=SIDE_DONOR"),
+    ("ListPayments", HENAN, "persons/FATHER/payments?side=SIDE_BENEFICIARY"),
+    ("ListPositions", HENAN, "months/MONTH/positions"),
+    ("ListProvinceClearing", JIANGSU, "months/MONTH/provinces"),
+    ("ListRelations", JIANGSU, "persons/DAUGHTER/relations?side=SIDE_DONOR"),
+    ("Reconcile", HENAN, "areas/41/days/DAY"),
+    ("Reconcile", HENAN, "areas/410100/days/DAY"),
+    ("Reconcile", HENAN, "institutions/HOSPITAL/days/DAY"),
 ];
-/// These read all persons or all institutions of the country.
-const WHOLE_REGISTERS: &[&str] = &["ListAccounts", "ListBookAccounts", "ListInstitutions"];
-/// This one searches the country's latest payments.
-const LATEST_PAYMENTS: &str = "GetActivity";
 
 /// A ledger that keeps no records in memory, and counts its reads of them.
 struct ColdLedger {
@@ -175,17 +178,21 @@ impl ColdLedger {
     /// The reads of each query.
     async fn measure(&self) -> Vec<usize> {
         let mut counts = Vec::new();
-        for &(method, province, path) in QUERIES {
+        for &(method, name, path) in QUERIES {
             self.evict().await;
             let before = self.reads.load(Ordering::Relaxed);
-            self.ask(method, province, path).await;
+            self.ask(method, name, path).await;
             counts.push(self.reads.load(Ordering::Relaxed) - before);
         }
         counts
     }
 
-    async fn ask(&self, method: &str, province: &str, path: &str) {
-        let name = format!("province/{province}");
+    fn with_values(&self, text: &str) -> String {
+        self.values.iter().fold(text.to_owned(), |text, (word, value)| text.replace(word, value))
+    }
+
+    async fn ask(&self, method: &str, name: &str, path: &str) {
+        let name = self.with_values(name);
         let client =
             self.nation.client(&self.cluster.node, &[&name]).acting_as(Caller::institution(HOSPITAL));
         let mut stub = QueryClient::new(client.channel());
@@ -201,11 +208,8 @@ impl ColdLedger {
                 _ = client.revise_bill("S2", 1, FATHER, yuan("1.00")).forecast().await.expect(method)
             }
             _ => {
-                let path = self
-                    .values
-                    .iter()
-                    .fold(format!("/v2/{path}"), |path, (word, value)| path.replace(word, value));
-                let certs = self.nation.certificate(province, &[&name]);
+                let path = self.with_values(&format!("/v2/{path}"));
+                let certs = self.nation.certificate(&name.replace('/', "-"), &[&name]);
                 let stream =
                     connect(&self.nation, self.cluster.node.api_address(), &TLS13, Some(&certs)).await;
                 let response = send(stream.expect("a connection"), &path, "").await;
@@ -216,11 +220,9 @@ impl ColdLedger {
 }
 
 #[track_caller]
-fn assert_no_more(before: &[usize], after: &[usize], is_exempt: impl Fn(&str) -> bool) {
+fn assert_no_more(before: &[usize], after: &[usize]) {
     let counts = QUERIES.iter().zip(before.iter().zip(after));
-    let grown: Vec<_> = counts
-        .filter(|((method, ..), (before, after))| **after > **before + SLACK && !is_exempt(method))
-        .collect();
+    let grown: Vec<_> = counts.filter(|(_, (before, after))| **after > **before + SLACK).collect();
     assert!(grown.is_empty(), "these read more because of other parties: {grown:?}");
 }
 
@@ -242,8 +244,8 @@ async fn the_records_of_other_parties_make_no_query_read_more() {
 
     ledger.add_bills(200..2_000).await;
     let many_bills = ledger.measure().await;
-    assert_no_more(&few, &many_bills, |method| method == LATEST_PAYMENTS);
+    assert_no_more(&few, &many_bills);
     ledger.add_families(70..700).await;
-    assert_no_more(&many_bills, &ledger.measure().await, |method| WHOLE_REGISTERS.contains(&method));
+    assert_no_more(&many_bills, &ledger.measure().await);
     ledger.cluster.node.shutdown().await;
 }

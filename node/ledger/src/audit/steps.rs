@@ -59,9 +59,21 @@ pub fn audit_in_steps(source: &mut dyn StateSource, worksheet: &mut dyn Workshee
         },
     )?;
 
-    steps.scan_table(|state| state.moves.len(), |auditor, range| auditor.check_moves(range))?;
+    steps.scan_table(
+        |state| state.moves.len(),
+        |auditor, moves| {
+            auditor.check_moves(moves.clone());
+            auditor.add_index_keys(IndexedRanges { moves, ..IndexedRanges::default() });
+        },
+    )?;
     steps.scan_table(|state| state.aliases.len(), |auditor, range| auditor.check_aliases(range))?;
-    steps.scan_table(|state| state.institutions.len(), |auditor, range| auditor.check_lineages(range))?;
+    steps.scan_table(
+        |state| state.institutions.len(),
+        |auditor, institutions| {
+            auditor.check_lineages(institutions.clone());
+            auditor.add_index_keys(IndexedRanges { institutions, ..IndexedRanges::default() });
+        },
+    )?;
     steps.run_step(0, |auditor| auditor.check_mergers())?;
 
     steps.scan_table(

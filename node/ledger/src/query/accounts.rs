@@ -3,8 +3,8 @@
 use crate::command::InsuranceStatus;
 use crate::id::{Area, Person, Province};
 use crate::money::Sum;
-use crate::state::{Account, State};
-use core::ops::Range;
+use crate::state::{Account, PersonNo, State};
+use alloc::vec::Vec;
 
 /// The keeper of some accounts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,28 +24,38 @@ impl Keeper {
     }
 }
 
-/// The number of persons in this range of rows whom a keeper insures, with or without an account.
-pub fn count_insured(state: &State, keeper: Keeper, range: Range<usize>) -> u64 {
-    let insured = state.persons.within(range).filter(|(.., record)| {
-        record.life().joined_to.is_none()
-            && !matches!(record.status, InsuranceStatus::Terminated | InsuranceStatus::Deceased)
-            && keeper.has(state, record.area)
-    });
-    insured.count() as u64
+/// A part of a keeper's list.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Page {
+    /// The accounts, in the order of their owners' enrolment. Ids and areas are the current ones.
+    pub rows: Vec<(Person, Account)>,
+    /// The number of the page's persons whom the keeper insures, with or without an account.
+    pub insured: u64,
+    /// The row of the persons at which the next page begins. After the last page, it is their number.
+    pub next: usize,
 }
 
-/// The accounts of a keeper in this range of rows of the persons, in the order of their enrolment. Ids and
-/// areas are the current ones.
-pub fn accounts(
-    state: &State,
-    keeper: Keeper,
-    range: Range<usize>,
-) -> impl Iterator<Item = (Person, Account)> {
-    let persons = state.persons.within(range).filter(|(.., record)| record.life().joined_to.is_none());
-    persons.filter_map(move |(person, _, record)| {
-        let account = record.account.filter(|account| keeper.has(state, account.area))?;
-        Some((state.current_id(person), Account { area: state.account_area(person), ..account }))
-    })
+/// Reads up to `limit` persons of a keeper, from a row of their table on.
+pub fn page(state: &State, keeper: Keeper, first: usize, limit: usize) -> Page {
+    let areas = state.areas_where(|area| keeper.has(state, area));
+    let persons: Vec<PersonNo> = state.persons_in(&areas, first).take(limit).collect();
+    state.persons.prefetch_numbers(&persons);
+    let last = persons.last().filter(|_| persons.len() == limit);
+    let next = last.map_or(state.persons.len(), |last| last.row_id() + 1);
+    let mut page = Page { rows: Vec::new(), insured: 0, next };
+    for person in persons {
+        let record = &state.persons[person];
+        if record.life().joined_to.is_some() {
+            continue;
+        }
+        let has_ended = matches!(record.status, InsuranceStatus::Terminated | InsuranceStatus::Deceased);
+        page.insured += u64::from(!has_ended && keeper.has(state, record.area));
+        if let Some(account) = record.account.filter(|account| keeper.has(state, account.area)) {
+            page.rows
+                .push((state.current_id(person), Account { area: state.account_area(person), ..account }));
+        }
+    }
+    page
 }
 
 /// The number of the accounts in a list, and the sums of their balances.

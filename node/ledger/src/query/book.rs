@@ -71,17 +71,17 @@ pub fn is_outside(state: &State, province: Province) -> bool {
 /// otherwise not learn that the book must unfreeze its last quota.
 pub fn page(state: &State, province: Province, first: usize, max_records: usize) -> Page {
     let mut reader = Reader { state, province, records_read: 0 };
-    let mut page = Page { rows: Vec::new(), next: first };
-    for (person, ..) in
-        state.persons.within(first..state.persons.len().min(first.saturating_add(max_records)))
-    {
-        page.rows.extend(reader.account(person));
-        page.next += 1;
+    let mut rows = Vec::new();
+    let persons = state.persons_for_book(province, first, max_records);
+    state.persons.prefetch_numbers(&persons);
+    for person in persons {
+        rows.extend(reader.account(person));
+        // Each person counts, so the loop ends by itself only after the last one.
         if reader.records_read >= max_records {
-            break;
+            return Page { rows, next: person.row_id() + 1 };
         }
     }
-    page
+    Page { rows, next: state.persons.len() }
 }
 
 /// Reads the accounts of one province, and counts its work.

@@ -196,7 +196,7 @@ pub fn page(
     let limit = limit.max(1);
 
     let selection = match reconciler {
-        Reconciler::Institution(institution) => Selection::Institution(institution),
+        Reconciler::Institution(institution) => Selection::Institutions(alloc::vec![institution]),
         Reconciler::Area(own) => state.select_areas(|area| area == own),
         Reconciler::Province(own) => state.select_areas(|area| area.province() == own),
     };

@@ -58,6 +58,7 @@ impl Verb for FreeId {
         state.take_id(id);
         let lost = LostId { position: state.position, id, join_undone: false };
         state.persons[person].change_id_history(|history| history.lost.push(lost));
+        state.corrected_persons.add(person);
         // The end of a coverage mark is a consequence, and stays last.
         let place = events.iter().take_while(|event| !matches!(event, Event::CoverageSet { .. })).count();
         events.insert(place, Event::IdFreed { person: new_id, id, file });

@@ -61,7 +61,7 @@ impl Verb for RegisterInstitution {
                     state.provinces.get(area.province()).and_then(|record| record.catch_up?.reported);
                 let record =
                     InstitutionRecord { kind, area, wallet_open, suspended: None, lineage: None, caught_up };
-                state.institutions.add(institution, record);
+                state.add_institution(institution, record);
             }
         }
         if wallet_open {

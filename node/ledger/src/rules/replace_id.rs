@@ -175,6 +175,7 @@ impl Join {
         let position = state.position;
         let records: Vec<PersonNo> = state.records_of(absorbed).collect();
         state.persons[survivor].change_life(|life| life.joined.extend(records));
+        state.corrected_persons.add(survivor);
         state.persons[absorbed].change_life(|life| life.joined_to = Some((position, survivor)));
         events
     }

@@ -213,7 +213,7 @@ impl State {
     pub(crate) fn add_person(&mut self, id: Person, mut record: PersonRecord) -> PersonNo {
         let is_taken = |key| self.persons.find(key).is_some() || self.aliases.find(key).is_some();
         if !is_taken(id) {
-            return self.persons.add(id, record);
+            return self.store_person(id, record);
         }
         let next =
             |key: &Person| Some(Person(u128::from_be_bytes(key.0).wrapping_add(STAND_IN_STEP).to_be_bytes()));
@@ -222,7 +222,7 @@ impl State {
             history.first_id = Some(id);
             history.is_key_freed = true;
         });
-        let person = self.persons.add(key, record);
+        let person = self.store_person(key, record);
         self.give_id(id, person);
         person
     }

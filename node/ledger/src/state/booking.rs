@@ -160,7 +160,10 @@ impl State {
     /// Records a move if the person's areas now differ from those that the person has `left`.
     pub(crate) fn record_move(&mut self, person: PersonNo, left: Areas) {
         let record = &self.persons[person];
-        if self.rule_level() >= level::MOVE_HISTORY && record.areas() != left {
+        if record.areas() == left {
+            return;
+        }
+        if self.rule_level() >= level::MOVE_HISTORY {
             let at = (self.rule_level() >= level::MOVE_TIMES).then_some(self.now);
             let moved = MoveRecord { person, left, previous: record.moved, second: None, at };
             let change = match self.moves.find(self.position) {
@@ -170,8 +173,10 @@ impl State {
                 }
                 None => self.moves.add(self.position, moved),
             };
+            self.moves_by_area.add((left.account, person, change));
             self.persons[person].moved = Some(change);
             self.end_stop_after_move(person, left);
         }
+        self.index_areas(person, left);
     }
 }

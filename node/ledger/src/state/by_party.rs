@@ -44,8 +44,8 @@ impl SortableKey for PartyKey {
 pub enum Selection {
     /// Those of the whole country.
     All,
-    /// Those that one institution was paid.
-    Institution(Institution),
+    /// Those that one of these institutions was paid.
+    Institutions(Vec<Institution>),
     /// Those for which one of these areas pays, is paid, insures the patient, or gets a refund.
     Areas(Vec<Area>),
 }
@@ -123,7 +123,35 @@ impl State {
         select(&self.payments_by_party, selection, from..until.max(from), limit)
     }
 
-    /// The same for refunds.
+    /// The last selected payments between two positions, the newest first.
+    pub fn select_last_payments(
+        &self,
+        selection: &Selection,
+        within: Range<Position>,
+        limit: usize,
+    ) -> Vec<PaymentNo> {
+        let [first, mut end] =
+            [within.start, within.end].map(|position| self.payments.number_at(PaymentId(position)).row_id());
+        // An index is read only forwards. So this goes back in windows, which widen until one has too many payments.
+        let mut width = limit;
+        let mut last = Vec::new();
+        while last.len() < limit && first < end {
+            let start = end.saturating_sub(width).max(first);
+            let window = self.payments.number_of_row(start)..self.payments.number_of_row(end);
+            let found = select(&self.payments_by_party, selection, window, limit + 1);
+            if found.len() > limit {
+                width /= 2;
+            } else {
+                last.extend(found.into_iter().rev());
+                end = start;
+                width *= 2;
+            }
+        }
+        last.truncate(limit);
+        last
+    }
+
+    /// The first selected refunds between two positions, in order.
     pub fn select_refunds(
         &self,
         selection: &Selection,
@@ -143,19 +171,23 @@ fn select<R>(
     numbers: Range<RecordNo<R>>,
     limit: usize,
 ) -> Vec<RecordNo<R>> {
-    let parties = match selection {
+    let parties: Vec<PartyKey> = match selection {
         Selection::All => return numbers.start.up_to(numbers.end).take(limit).collect(),
-        Selection::Institution(institution) => alloc::vec![PartyKey::institution(*institution)],
+        Selection::Institutions(codes) => codes.iter().copied().map(PartyKey::institution).collect(),
         Selection::Areas(areas) => areas.iter().copied().map(PartyKey::area).collect(),
     };
-    let list = |party| {
-        index.range((party, numbers.start)..(party, numbers.end)).map(|(_, number)| number).peekable()
-    };
-    let mut lists: Vec<_> = parties.into_iter().map(list).collect();
-    let merged = from_fn(|| {
+    let list = |party| index.range((party, numbers.start)..(party, numbers.end)).map(|(_, number)| number);
+    merge(parties.into_iter().map(list).collect()).take(limit).collect()
+}
+
+/// The items of some ascending lists in order, each once.
+pub(super) fn merge<T: Copy + Ord>(lists: Vec<impl Iterator<Item = T>>) -> impl Iterator<Item = T> {
+    let mut lists: Vec<_> = lists.into_iter().map(Iterator::peekable).collect();
+    from_fn(move || {
         let next = lists.iter_mut().filter_map(|list| list.peek().copied()).min()?;
-        lists.iter_mut().for_each(|list| _ = list.next_if_eq(&next));
+        for list in &mut lists {
+            while list.next_if_eq(&next).is_some() {}
+        }
         Some(next)
-    });
-    merged.take(limit).collect()
+    })
 }

@@ -22,6 +22,8 @@ pub(crate) struct IndexedRanges {
     pub(crate) applications: Range<usize>,
     pub(crate) payments: Range<usize>,
     pub(crate) refunds: Range<usize>,
+    pub(crate) institutions: Range<usize>,
+    pub(crate) moves: Range<usize>,
 }
 
 impl State {
@@ -38,6 +40,8 @@ impl State {
             applications: known.applications.end..self.applications.len(),
             payments: known.payments.end..self.payments.len(),
             refunds: known.refunds.end..self.refunds.len(),
+            institutions: known.institutions.end..self.institutions.len(),
+            moves: known.moves.end..self.moves.len(),
         }
     }
 
@@ -57,6 +61,8 @@ impl State {
             applications: ranges(schema::APPLICATIONS, self.applications.len()),
             payments: ranges(schema::PAYMENTS, self.payments.len()),
             refunds: ranges(schema::REFUNDS, self.refunds.len()),
+            institutions: ranges(schema::INSTITUTIONS, self.institutions.len()),
+            moves: ranges(schema::MOVES, self.moves.len()),
         }
     }
 
@@ -70,7 +76,22 @@ impl State {
             keys.push(stored_key(schema::OBLIGATIONS_BY_PAIR, *pair));
         }
 
+        for (institution, code, _) in self.institutions.within(ranges.institutions) {
+            if let Some(province) = code.province() {
+                keys.push(stored_key(schema::INSTITUTIONS_BY_PROVINCE, (province, institution)));
+            }
+        }
+
+        for (change, _, record) in self.moves.within(ranges.moves) {
+            keys.extend(record.keys(change).map(|key| stored_key(schema::MOVES_BY_AREA, key)));
+        }
+
         for (person, id, record) in self.persons.within(ranges.persons) {
+            let areas = record.areas().distinct();
+            keys.extend(areas.map(|area| stored_key(schema::PERSONS_BY_AREA, (area, person))));
+            if record.is_corrected() {
+                keys.push(stored_key(schema::CORRECTED_PERSONS, person));
+            }
             if record.releasing.is_some() {
                 keys.push(stored_key(schema::PERSONS_RELEASING, *id));
             }

@@ -91,6 +91,17 @@ impl SortableKey for Month {
     }
 }
 
+impl SortableKey for Province {
+    fn write(self, to: KeyBuffer) -> KeyBuffer {
+        to.append(&[self.code()])
+    }
+
+    fn read(from: &mut KeyBuffer) -> Province {
+        let [code] = from.take();
+        Province::new(code).expect("a stored key holds a valid province code")
+    }
+}
+
 impl SortableKey for Area {
     fn write(self, to: KeyBuffer) -> KeyBuffer {
         to.append(&self.code().to_be_bytes())

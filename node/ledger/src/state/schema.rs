@@ -31,12 +31,12 @@ const fn table(number: u8, since: u16, field: &'static dyn AnyField) -> TableSpe
 pub(super) static TABLE_SPECS: &[TableSpec] = &[
     table(3, BEFORE_GENESIS, &Field(|s| &s.provinces, |s| &mut s.provinces)),
     table(4, BEFORE_GENESIS, &Field(|s| &s.areas, |s| &mut s.areas)),
-    table(5, BEFORE_GENESIS, &Field(|s| &s.institutions, |s| &mut s.institutions)),
+    table(INSTITUTIONS, BEFORE_GENESIS, &Field(|s| &s.institutions, |s| &mut s.institutions)),
     table(PERSONS, BEFORE_GENESIS, &Field(|s| &s.persons, |s| &mut s.persons)),
     table(RELATIONS, BEFORE_GENESIS, &Field(|s| &s.relations, |s| &mut s.relations)),
     table(PAYMENTS, BEFORE_GENESIS, &Field(|s| &s.payments, |s| &mut s.payments)),
     table(OBLIGATIONS, BEFORE_GENESIS, &Field(|s| &s.obligations, |s| &mut s.obligations)),
-    table(13, BEFORE_GENESIS, &Field(|s| &s.requests, |s| &mut s.requests)),
+    table(super::REQUESTS_TABLE, BEFORE_GENESIS, &Field(|s| &s.requests, |s| &mut s.requests)),
     table(OFFERS, BEFORE_GENESIS, &Field(|s| &s.offers, |s| &mut s.offers)),
     table(HOLDS, BEFORE_GENESIS, &Field(|s| &s.holds, |s| &mut s.holds)),
     table(20, BEFORE_GENESIS, &Field(|s| &s.premiums, |s| &mut s.premiums)),
@@ -56,7 +56,7 @@ pub(super) static TABLE_SPECS: &[TableSpec] = &[
     table(37, BEFORE_GENESIS, &Field(|s| &s.grants, |s| &mut s.grants)),
     table(BOOKINGS, level::BOOKINGS, &Field(|s| &s.bookings, |s| &mut s.bookings)),
     table(APPLICATIONS, level::OUTSIDE_ACCOUNTS, &Field(|s| &s.applications, |s| &mut s.applications)),
-    table(40, level::MOVE_HISTORY, &Field(|s| &s.moves, |s| &mut s.moves)),
+    table(MOVES, level::MOVE_HISTORY, &Field(|s| &s.moves, |s| &mut s.moves)),
     table(41, level::ID_REPLACEMENT, &Field(|s| &s.aliases, |s| &mut s.aliases)),
     table(42, level::REORGANISATIONS, &Field(|s| &s.mergers, |s| &mut s.mergers)),
     table(43, level::SENDERS, &Field(|s| &s.submissions, |s| &mut s.submissions)),
@@ -72,6 +72,7 @@ pub(super) static TABLE_SPECS: &[TableSpec] = &[
 ];
 
 // The numbers of the tables whose records are in indexes.
+pub(super) const INSTITUTIONS: u8 = 5;
 pub(super) const PERSONS: u8 = 6;
 pub(super) const RELATIONS: u8 = 7;
 pub(super) const PAYMENTS: u8 = 11;
@@ -82,6 +83,7 @@ pub(super) const REFUNDS: u8 = 21;
 pub(super) const CASES: u8 = 23;
 pub(super) const BOOKINGS: u8 = 38;
 pub(super) const APPLICATIONS: u8 = 39;
+pub(super) const MOVES: u8 = 40;
 
 // The numbers of the indexes.
 pub(super) const OBLIGATIONS_BY_PAIR: u8 = 64;
@@ -103,6 +105,10 @@ pub(super) const APPLICATIONS_BY_DONOR: u8 = 79;
 pub(super) const RETENTIONS_BY_END: u8 = 80;
 pub(super) const PAYMENTS_BY_PARTY: u8 = 81;
 pub(super) const REFUNDS_BY_PARTY: u8 = 82;
+pub(super) const INSTITUTIONS_BY_PROVINCE: u8 = 83;
+pub(super) const PERSONS_BY_AREA: u8 = 84;
+pub(super) const MOVES_BY_AREA: u8 = 85;
+pub(super) const CORRECTED_PERSONS: u8 = 86;
 
 /// An index of the state.
 pub(super) struct IndexSpec {
@@ -229,6 +235,30 @@ pub(super) static INDEX_SPECS: &[IndexSpec] = &[
         name: "refunds_by_party",
         get: |s| &s.refunds_by_party,
         get_mut: |s| &mut s.refunds_by_party,
+    },
+    IndexSpec {
+        number: INSTITUTIONS_BY_PROVINCE,
+        name: "institutions_by_province",
+        get: |s| &s.institutions_by_province,
+        get_mut: |s| &mut s.institutions_by_province,
+    },
+    IndexSpec {
+        number: PERSONS_BY_AREA,
+        name: "persons_by_area",
+        get: |s| &s.persons_by_area,
+        get_mut: |s| &mut s.persons_by_area,
+    },
+    IndexSpec {
+        number: MOVES_BY_AREA,
+        name: "moves_by_area",
+        get: |s| &s.moves_by_area,
+        get_mut: |s| &mut s.moves_by_area,
+    },
+    IndexSpec {
+        number: CORRECTED_PERSONS,
+        name: "corrected_persons",
+        get: |s| &s.corrected_persons,
+        get_mut: |s| &mut s.corrected_persons,
     },
 ];
 

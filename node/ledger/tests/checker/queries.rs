@@ -2,13 +2,14 @@
 
 use super::{CheckResult, Checker};
 use crate::model::{ObligationSums, Obligations, PaymentRecord, Relation, RelationPhase, Tally, total_owed};
+use ledger::query::accounts::{self, Keeper};
 use ledger::query::clearing::{self, Obligation, ProvincePosition};
 use ledger::query::history;
 use ledger::query::movements::{self, PageLimits};
 use ledger::query::reconcile::{self, Reconciler};
 use ledger::query::relations;
 use ledger::query::statistics::{Figure, ReportLine, report};
-use ledger::state::{ObligationRecord, RelationNo, Scope, Use};
+use ledger::state::{ObligationRecord, RelationNo, Scope, Selection, Use};
 use ledger::{Area, Month, PaymentId, Position, Province, Sum};
 use std::collections::BTreeSet;
 
@@ -51,6 +52,8 @@ impl Checker {
         self.relations()?;
         self.areas()?;
         self.histories()?;
+        self.accounts()?;
+        self.last_payments()?;
         [110_100, 320_100, 320_500, 410_100, 440_300]
             .into_iter()
             .filter_map(Area::new)
@@ -249,6 +252,42 @@ impl Checker {
                     state.areas_before(person, at),
                     model.areas_before(*id, at),
                 )?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks that the pages of each province have the accounts that a scan of all persons finds.
+    fn accounts(&self) -> CheckResult {
+        let state = &self.plain.state;
+        for (&province, _) in state.provinces.iter() {
+            let mut listed = Vec::new();
+            let mut next = 0;
+            while next < state.persons.len() {
+                let page = accounts::page(state, Keeper::Province(province), next, 2);
+                listed.extend(page.rows.into_iter().map(|(person, _)| person));
+                next = page.next;
+            }
+            let kept = state.persons.numbers().filter(|person| {
+                let record = &state.persons[*person];
+                record.life().joined_to.is_none()
+                    && record.account.is_some_and(|account| account.area.province() == province)
+            });
+            expect_equal("accounts", listed, kept.map(|person| state.current_id(person)).collect())?;
+        }
+        Ok(())
+    }
+
+    /// Checks that an area's payments are the same from either end.
+    fn last_payments(&self) -> CheckResult {
+        let state = &self.plain.state;
+        let always = Position::default()..Position::MAX;
+        for (&area, _) in state.areas.iter() {
+            let selection = Selection::Areas(vec![area]);
+            let all = state.select_payments(&selection, always.clone(), usize::MAX);
+            for limit in [1, 3] {
+                let last = state.select_last_payments(&selection, always.clone(), limit);
+                expect_equal("the last payments", last, all.iter().rev().take(limit).copied().collect())?;
             }
         }
         Ok(())

@@ -4,7 +4,7 @@ mod list;
 
 use super::{Answered, QueryCall, invalid_field, not_found};
 use crate::service::authorization::Parties;
-use ::ledger::query::accounts::{AccountSums, Keeper, accounts, count_insured};
+use ::ledger::query::accounts::{self, AccountSums, Keeper};
 use ::ledger::query::book;
 use ::ledger::state::BookingName;
 use ::ledger::{Caller, Province, State};
@@ -108,15 +108,15 @@ impl AccountList for Balances {
     type Message = pb::ListAccountsResponse;
 
     fn read(&mut self, state: &State, first: usize, rows: &mut Vec<pb::AccountRow>) -> usize {
-        let end = state.persons.len().min(first + RECORDS_PER_STEP);
-        self.sums.insured += count_insured(state, self.keeper, first..end);
-        for (person, account) in accounts(state, self.keeper, first..end) {
+        let page = accounts::page(state, self.keeper, first, RECORDS_PER_STEP);
+        self.sums.insured += page.insured;
+        for (person, account) in page.rows {
             self.sums.add(&account);
             if !self.totals_only {
                 rows.push(wire::account_row_to_proto(person, &account));
             }
         }
-        end
+        page.next
     }
 
     fn message(&self, Part { header, rows, last }: Part<pb::AccountRow>) -> pb::ListAccountsResponse {

@@ -2,11 +2,14 @@
 
 use super::{Answered, QueryCall, invalid_field};
 use crate::health::activity::ACTIVITY_SECONDS;
+use crate::service::authorization::Parties;
 use crate::service::fault_status;
 use crate::service::redaction::{Bill, Disclosure};
-use ::ledger::state::{Payee, PaymentNo, PaymentRecord};
+use ::ledger::state::{InstitutionRecord, Payee, PaymentNo, PaymentRecord, Selection};
 use ::ledger::{Day, Fen, Institution, PaymentId, Position, State};
+use client::trust::Name;
 use proto::v1 as pb;
+use std::ops::Range;
 
 /// The maximum number of payments in a response.
 const MAX_LISTED_PAYMENTS: usize = 100;
@@ -43,21 +46,17 @@ impl Filter {
         format!("the latest payments{}", [institution, amount, day].into_iter().flatten().collect::<String>())
     }
 
-    /// The payments to search before a position, the newest first.
-    fn candidates<'a>(
-        &self,
-        state: &'a State,
-        before: PaymentId,
-    ) -> impl Iterator<Item = PaymentNo> + use<'a> {
+    /// The positions to search before a payment.
+    fn positions(&self, state: &State, before: PaymentId) -> Range<Position> {
         let first_from = |day: Day| state.days.range(day..).next().map_or(u64::MAX, |(_, index)| *index);
         let (from, until) = self.day.map_or((0, u64::MAX), |day| (first_from(day), first_from(day.next())));
-        let before = before.min(PaymentId(Position { index: until, offset: 0 }));
-        state
-            .payments
-            .numbers_before(before)
-            .rev()
-            .take_while(move |number| state.payments.key(*number).0.index >= from)
+        Position::first_of(from)..before.0.min(Position::first_of(until))
     }
+}
+
+fn institution_of(name: &Name) -> Option<Institution> {
+    let Name::Institution(code) = name else { return None };
+    wire::institution_from_proto("name", code).ok()
 }
 
 /// Reads a field that may be empty.
@@ -101,19 +100,21 @@ impl QueryCall<'_> {
     ) -> Answered<(Vec<pb::Payment>, String)> {
         let mut latest = Vec::new();
         let mut scanned = 0;
+        let selection = self.shared.read(|state| self.payments_to_search(state, filter)).await?;
         while latest.len() < limit && scanned < MAX_SCANNED_PAYMENTS {
             // After a read from disk, the step goes on where it was.
             let mut remaining = PAYMENTS_PER_STEP;
             let is_at_end = self.shared.read(|state| {
-                for number in filter.candidates(state, before).take(remaining) {
-                    if latest.len() == limit {
-                        break;
+                let positions = filter.positions(state, before);
+                for number in state.select_last_payments(&selection, positions, remaining + 1) {
+                    if latest.len() == limit || remaining == 0 {
+                        return false;
                     }
                     latest.extend(self.matching_payment(state, filter, number));
                     before = state.payments.key(number);
                     remaining -= 1;
                 }
-                filter.candidates(state, before).next().is_none()
+                true
             });
             if is_at_end.await? {
                 return Ok((latest, String::new()));
@@ -121,6 +122,31 @@ impl QueryCall<'_> {
             scanned += PAYMENTS_PER_STEP;
         }
         Ok((latest, if scanned == 0 { String::new() } else { before.0.to_string() }))
+    }
+
+    /// The viewer's own payments, or all if they have no index. An answer names the last payment that was searched, so
+    /// only the parties of an institution search by its index.
+    fn payments_to_search(&self, state: &State, filter: &Filter) -> Selection {
+        let is_party = |parties| self.viewer.is_party(state, &parties);
+        let identity = self.viewer.identity();
+        let names = identity.names().unwrap_or_default();
+        if let Some(code) = filter.institution.filter(|code| is_party(Parties::institution(*code))) {
+            Selection::Institutions(vec![code])
+        } else if identity.reads_everything() {
+            Selection::All
+        } else if identity.is_institution() {
+            let with_predecessors = |code| {
+                let record = state.institutions.get(code);
+                record.into_iter().flat_map(InstitutionRecord::predecessors).copied().chain([code])
+            };
+            Selection::Institutions(
+                names.iter().filter_map(institution_of).flat_map(with_predecessors).collect(),
+            )
+        } else if names.iter().all(|name| name.office().is_some()) {
+            state.select_areas(|area| is_party(Parties::area(area)))
+        } else {
+            Selection::All
+        }
     }
 
     /// A payment, if the viewer may see it and it fits a filter. The filter compares only what the viewer sees, so

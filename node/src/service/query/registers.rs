@@ -1,10 +1,11 @@
 //! Queries for policies, provinces, areas, institutions, tariffs, calendars, keys and the last restore.
 
-use super::pagination::{page_rows, read_token, scan_page};
+use super::pagination::{page_rows, read_token, truncate_page};
 use super::{Answered, QueryCall, invalid_field, not_found};
 use crate::service::authorization::Parties;
 use ledger::query::catch_up;
 use proto::v1 as pb;
+use state::miss::overlap;
 
 /// The most lost bills in an answer.
 const MAX_LOST_BILLS: usize = 100;
@@ -16,24 +17,13 @@ impl QueryCall<'_> {
     ) -> Answered<pb::ListInstitutionsResponse> {
         let province = wire::province_from_proto("province", &request.province).map_err(invalid_field)?;
         let filter = format!("institutions {province}");
-        let after = read_token::<Option<_>>(&filter, &request.page_token)?.flatten();
+        let after = read_token::<Option<usize>>(&filter, &request.page_token)?.flatten();
+        let limit = page_rows(request.page_size);
         let (reader, header) = self.read_state(request.consistency).await?;
-        let table = &reader.institutions;
-        let rows = |after: Option<usize>, count: usize| {
-            let start = after.map_or(0, |last| last.saturating_add(1)).min(table.len());
-            let rows = table.within(start..table.len().min(start + count));
-            rows.map(|(number, code, _)| (number, *code)).collect()
-        };
-        let (institutions, next_page_token) = scan_page(
-            &filter,
-            after,
-            page_rows(request.page_size),
-            rows,
-            |(number, _)| number.row_id(),
-            |(number, code)| {
-                (code.province() == Some(province)).then(|| wire::institution_to_proto(&reader, *number))
-            },
-        );
+        let first = after.map_or(0, |last| last.saturating_add(1));
+        let found = reader.institutions_of(province, first).take(limit + 1).collect();
+        let (found, next_page_token) = truncate_page(found, limit, &filter, |last| Some(last.row_id()));
+        let institutions = overlap(found, |number| wire::institution_to_proto(&reader, number));
         Ok(pb::ListInstitutionsResponse { header, institutions, next_page_token })
     }
 

@@ -29,8 +29,8 @@ impl ReadView {
 }
 
 impl State {
-    /// Writes a checkpoint, and returns a view of it. Entries are applied meanwhile. Fails if the disk cannot be read or
-    /// written, or its content is damaged.
+    /// Writes a checkpoint, and returns a view of it without the remembered answers. Entries are applied meanwhile. Fails
+    /// if the disk cannot be read or written, or its content is damaged.
     pub fn read_view(&self) -> Result<ReadView, Fault> {
         let inner = &self.inner;
         let mut writing = inner.writing.lock();
@@ -43,7 +43,7 @@ impl State {
 
         // Only the tails of the tables are loaded now.
         let settings = StateSettings { memory_bytes: Some(READ_VIEW_MEMORY_BYTES), ..inner.settings.clone() };
-        let load = || disk.store.mark_on_corruption(load::lazily(&disk, &settings, &mut || {}));
+        let load = || disk.store.mark_on_corruption(load::without_requests(&disk, &settings));
         let ledger = inner.poison.run("read state", &inner.dir, load)?;
         Ok(ReadView { applied, ledger, settings })
     }

@@ -4,7 +4,7 @@ use crate::StateSettings;
 use crate::store::reader::CheckpointReader;
 use host::fault::Fault;
 use ledger::codec::DecodeError;
-use ledger::state::Storage;
+use ledger::state::{REQUESTS_TABLE, Storage};
 use std::sync::Arc;
 
 /// The number of parts that are loaded before records are evicted.
@@ -37,10 +37,29 @@ pub(crate) fn lazily(
     settings: &StateSettings,
     on_progress: &mut dyn FnMut(),
 ) -> Result<Box<ledger::State>, Fault> {
+    load_tables(disk, settings, ledger::State::TABLES, on_progress)
+}
+
+/// Like [`lazily`], but without the remembered answers, of which the country has millions.
+pub(crate) fn without_requests(
+    disk: &Arc<CheckpointReader>,
+    settings: &StateSettings,
+) -> Result<Box<ledger::State>, Fault> {
+    let tables: Vec<u8> =
+        ledger::State::TABLES.iter().copied().filter(|table| *table != REQUESTS_TABLE).collect();
+    load_tables(disk, settings, &tables, &mut || {})
+}
+
+fn load_tables(
+    disk: &Arc<CheckpointReader>,
+    settings: &StateSettings,
+    tables: &[u8],
+    on_progress: &mut dyn FnMut(),
+) -> Result<Box<ledger::State>, Fault> {
     let mut ledger = empty_ledger(disk);
     let parts = disk.parts();
     let mut loaded = 0usize;
-    for &table in ledger::State::TABLES {
+    for &table in tables {
         if ledger::State::loads_lazily(table) {
             open_table(&mut ledger, disk, table)?;
             continue;
