@@ -37,6 +37,10 @@ use story::Counts;
 use tests::harness;
 use tests::sim::command::PROFILE_FLAG;
 
+/// The benchmark's load generator shares the CPU with the programs, and glibc's allocator is slower.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 /// The number of seeds that run at once. Each waits for its processes most of the time.
 const PARALLEL_SEEDS: u64 = 3;
 /// From this number of seeds on, every kind of step and of trouble must have occurred.

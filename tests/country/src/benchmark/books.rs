@@ -2,7 +2,7 @@
 //!
 //! The country's judge follows each bill through cancellations and moves, which would take too long for so many.
 
-use super::load::Settlement;
+use super::load::{Answer, Settlement};
 use super::population::{CONCURRENT_FAMILIES, Population};
 use crate::calendar;
 use crate::deployment::ledger::{ANSWER_TIMEOUT, Ledger, Role};
@@ -16,18 +16,19 @@ use time::Date;
 
 /// The moment at which the donor's book has booked the aid of a settlement, if it had any.
 pub fn booked_at(population: &Population, settlement: &Settlement) -> Option<Instant> {
-    let Settlement { family: Some(family), row, .. } = settlement else { return None };
-    let book = population.book_of(*family).lock();
-    book.accounts[family].spends.iter().find(|(amount, _)| *amount == row.aid).map(|(_, at)| *at)
+    let family = settlement.visit.family?;
+    let book = population.book_of(family).lock();
+    let spend = book.accounts[&family].spends.iter().find(|(amount, _)| *amount == settlement.answer.aid);
+    spend.map(|(_, at)| *at)
 }
 
 /// Waits for the bridges, and panics unless all books agree. `days` are the first and the last one of the run.
 pub async fn compare(population: &Population, ledger: &Ledger, settlements: &[Settlement], days: [Date; 2]) {
     let mut aid_by_family = vec![0; population.families.len()];
     for settlement in settlements {
-        match settlement.family {
-            Some(family) => aid_by_family[family] += settlement.row.aid,
-            None => assert_eq!(settlement.row.aid, 0, "the aid of a patient without a donor"),
+        match settlement.visit.family {
+            Some(family) => aid_by_family[family] += settlement.answer.aid,
+            None => assert_eq!(settlement.answer.aid, 0, "the aid of a patient without a donor"),
         }
     }
     stream::iter(aid_by_family.iter().enumerate())
@@ -35,8 +36,9 @@ pub async fn compare(population: &Population, ledger: &Ledger, settlements: &[Se
             compare_donor(population, ledger, family, *aid)
         })
         .await;
-    for hospital in &population.hospitals {
-        compare_hospital(ledger, hospital, settlements, days).await;
+    for (number, hospital) in population.hospitals.iter().enumerate() {
+        let own = settlements.iter().filter(|settlement| settlement.visit.hospital == number);
+        compare_hospital(ledger, hospital, own.map(|settlement| &settlement.answer), days).await;
     }
     for province in &population.provinces {
         let mut net = 0;
@@ -64,7 +66,12 @@ async fn compare_donor(population: &Population, ledger: &Ledger, family: usize, 
 }
 
 /// The hospital is owed what its till was told, bill by bill.
-async fn compare_hospital(ledger: &Ledger, hospital: &Hospital, settlements: &[Settlement], days: [Date; 2]) {
+async fn compare_hospital(
+    ledger: &Ledger,
+    hospital: &Hospital,
+    answers: impl Iterator<Item = &Answer>,
+    days: [Date; 2],
+) {
     let code = hospital.code();
     let mut differences = BTreeMap::<String, Fen>::new();
     for day in BTreeSet::from(days) {
@@ -73,8 +80,8 @@ async fn compare_hospital(ledger: &Ledger, hospital: &Hospital, settlements: &[S
             *differences.entry(text(&row["bill"]).to_owned()).or_default() += fen(&row["parts"]["aid"]);
         }
     }
-    for row in settlements.iter().map(|settlement| &settlement.row).filter(|row| row.code == code) {
-        *differences.entry(row.bill().to_owned()).or_default() -= row.aid;
+    for Answer { bill, aid } in answers {
+        *differences.entry(bill.clone()).or_default() -= aid;
     }
     differences.retain(|_, difference| *difference != 0);
     assert!(

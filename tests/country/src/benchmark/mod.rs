@@ -1,22 +1,26 @@
-//! The whole way of a settlement as a benchmark: from a hospital's message through the gateway to its answer, and through
+//! The whole way of a settlement as a benchmark: from the hospital's province to its answer, and through
 //! the bridge to the donor's book. `scripts/whole-way.sh` runs it with optimised programs.
 //!
 //! * [`network`] puts seven voters at their distances, and [`population`] has the hospitals and the families.
 //! * [`load`] sends settlements at a fixed rate, while [`probes`] time the lines and the disk.
+//! * [`platforms`] settles them by a platform's own calls, and [`till`] through gateways.
 //! * [`books`] compares the parties' books afterwards, and [`report`] prints the times beside their floor.
 
 mod books;
 mod load;
 mod network;
 mod plan;
+mod platforms;
 mod population;
 mod probes;
 mod report;
+mod till;
 
 use crate::calendar::Clock;
 use crate::deployment::processes::Processes;
 use network::Network;
-use plan::Plan;
+use plan::{Plan, Route};
+use platforms::Platforms;
 use population::Population;
 use probes::Probes;
 use report::{ProcessorTimes, Report};
@@ -30,7 +34,13 @@ const TIMEOUT: Duration = Duration::from_secs(1_200);
 #[ignore = "a benchmark, for optimised programs: scripts/whole-way.sh"]
 fn the_whole_way() {
     let _lock = harness::lock_exclusive();
+    let route = match std::env::var("GONGJI_TEST_ROUTE").as_deref() {
+        Ok("platform") | Err(_) => Route::Platform,
+        Ok("gateway") => Route::Gateway,
+        Ok(other) => panic!("the route is platform or gateway, and not {other}"),
+    };
     let plan = Plan {
+        route,
         rate: number_from_env("GONGJI_TEST_RATE", 500) as usize,
         aided_percent: number_from_env("GONGJI_TEST_AIDED_PERCENT", 7) as usize,
         seconds: number_from_env("GONGJI_TEST_SECONDS", 60) as usize,
@@ -41,12 +51,22 @@ fn the_whole_way() {
     assert_eq!(report.bookings.len(), report.answers.len(), "every patient with a donor must have aid");
 }
 
-/// Judges no time, because the machine may be busy.
 #[test]
 #[ignore = "slow"]
-fn a_short_run_reaches_the_books() {
+fn a_short_run_of_platforms_reaches_the_books() {
+    run_briefly(Route::Platform);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_short_run_through_gateways_reaches_the_books() {
+    run_briefly(Route::Gateway);
+}
+
+/// Judges no time, because the machine may be busy.
+fn run_briefly(route: Route) {
     let _lock = harness::lock_shared();
-    let report = run(Plan { rate: 10, aided_percent: 50, seconds: 2, warm_up_seconds: 1 });
+    let report = run(Plan { route, rate: 10, aided_percent: 50, seconds: 2, warm_up_seconds: 1 });
     assert_eq!([report.answers.len(), report.unaided_answers.len()], [10, 10]);
     assert!(!report.bookings.is_empty(), "no settlement had aid");
 }
@@ -91,9 +111,21 @@ async fn measure(plan: Plan, network: &mut Network) -> Report {
     eprintln!("measuring {} s after {} s of warm-up", plan.seconds, plan.warm_up_seconds);
     let term = network::place_leader(&processes.cluster).await;
     let first_day = clock.today();
-    let before = ProcessorTimes::read(&processes);
-    let (settlements, under_load) = probes.during(load::send(plan, &population, &clock)).await;
-    let cores = ProcessorTimes::read(&processes).cores_since(&before);
+    let first_index = network::committed_index(&processes.cluster).await;
+    let before = ProcessorTimes::read(&processes, network).await;
+    let (settlements, under_load) = match plan.route {
+        Route::Platform => {
+            let platforms = Platforms::new(&population, &ledger);
+            probes.during(load::send(plan, async |visit| platforms.settle(visit).await)).await
+        }
+        Route::Gateway => {
+            probes
+                .during(load::send(plan, async |visit| till::settle(&population, &clock, visit).await))
+                .await
+        }
+    };
+    let cores = ProcessorTimes::read(&processes, network).await.cores_since(&before);
+    let entries = network::committed_index(&processes.cluster).await.saturating_sub(first_index);
     let has_kept_leader = network::leading_term(&processes.cluster).await == Some(term);
 
     books::compare(&population, &ledger, &settlements, [first_day, clock.today()]).await;
@@ -101,7 +133,7 @@ async fn measure(plan: Plan, network: &mut Network) -> Report {
     let until_booked =
         |settlement: &load::Settlement| Some(books::booked_at(&population, settlement)? - settlement.due);
     let answers = |has_donor: bool| {
-        let chosen = measured.iter().filter(|settlement| settlement.family.is_some() == has_donor);
+        let chosen = measured.iter().filter(|settlement| settlement.visit.family.is_some() == has_donor);
         chosen.map(|settlement| settlement.answered_at - settlement.due).collect()
     };
     let report = Report {
@@ -109,7 +141,8 @@ async fn measure(plan: Plan, network: &mut Network) -> Report {
         answers: answers(true),
         unaided_answers: answers(false),
         bookings: measured.iter().filter_map(until_booked).collect(),
-        aid: settlements.iter().map(|settlement| settlement.row.aid).sum(),
+        aid: settlements.iter().map(|settlement| settlement.answer.aid).sum(),
+        entries,
         at_rest,
         under_load,
         cores,

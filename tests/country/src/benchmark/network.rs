@@ -1,10 +1,11 @@
 //! Seven voters at their distances from the leader. A relay in front of each node delays what other nodes send to it, and
-//! its responses. Gateways and bridges stand beside the node of their province, and reach it without delay.
+//! its responses. Platforms, gateways and bridges stand beside the node of their province, and reach it without delay.
 //!
-//! A relay cannot tell who calls, so the leader's has one delay for all. The two provinces with gateways are that far away,
+//! A relay cannot tell who calls, so the leader's has one delay for all. The two provinces with hospitals are that far away,
 //! which makes the delay right on every link that a settlement uses. Neither of them leads, like most provinces.
 
 use client::v1::{HandOverRequest, Role};
+use rustix::time::{ClockId, clock_gettime};
 use std::net::SocketAddr;
 use std::time::Duration;
 use testbed::cluster::{CONVERGE_TIMEOUT, Cluster, ProxyAddresses};
@@ -12,7 +13,7 @@ use testbed::delay::Relays;
 use tests::harness::wait_for;
 use tokio::runtime::Runtime;
 
-/// The delay between the leader and a province with gateways, one way.
+/// The delay between the leader and a province with hospitals, one way.
 pub const PROVINCE_DELAY: Duration = Duration::from_millis(18);
 const LEADER: u64 = 11_000_001;
 /// The leader's index in the cluster.
@@ -68,6 +69,12 @@ impl Network {
         address
     }
 
+    /// The processor time of the relays so far.
+    pub async fn cpu_time(&self) -> Duration {
+        let time = self.runtime.spawn(async { clock_gettime(ClockId::ThreadCPUTime) }).await;
+        time.expect("the clock is read").try_into().expect("it is not below zero")
+    }
+
     /// Lets the nodes reach one another through their lines.
     pub async fn connect(&mut self, cluster: &mut Cluster) {
         let delays = [PROVINCE_DELAY].into_iter().chain(FOLLOWERS.map(|(_, delay)| delay));
@@ -77,6 +84,11 @@ impl Network {
                 Some(ProxyAddresses { peers: line.to_string(), clients: node.clients.clone() });
         }
     }
+}
+
+/// The last log index that the intended leader has committed.
+pub async fn committed_index(cluster: &Cluster) -> u64 {
+    cluster.status(LEADER_INDEX).await.map_or(0, |status| status.committed_index)
 }
 
 /// The term in which the intended leader leads, if it does.

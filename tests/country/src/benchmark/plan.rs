@@ -7,8 +7,18 @@ pub const MAX_HOSPITAL_MESSAGES: usize = 10_000;
 /// The time between two settlements of a family. One is booked long before the next, so no account is contended.
 const FAMILY_PAUSE_SECONDS: usize = 4;
 
+/// The way in which settlements reach the ledger.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Route {
+    /// The platforms send bills as revisions.
+    Platform,
+    /// The hospitals' messages pass through gateways.
+    Gateway,
+}
+
 #[derive(Clone, Copy, Debug)]
 pub struct Plan {
+    pub route: Route,
     /// The settlements of a second.
     pub rate: usize,
     /// The share of them whose patients have a donor.
@@ -42,6 +52,11 @@ impl Plan {
     /// The same number for each hospital.
     pub fn families(self) -> usize {
         self.aided_among(self.rate * FAMILY_PAUSE_SECONDS).next_multiple_of(self.hospitals())
+    }
+
+    /// The hospital of a family, and of every turn that is that family's.
+    pub fn hospital_of(self, turn: usize) -> usize {
+        turn % self.hospitals()
     }
 
     /// The most settlements of one family.

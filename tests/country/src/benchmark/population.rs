@@ -1,7 +1,7 @@
 //! The hospitals of two provinces, and the families that come to them. Each donor's account is in the book of the other
 //! province than the hospital's.
 
-use super::plan::Plan;
+use super::plan::{Plan, Route};
 use crate::calendar::{self, Clock};
 use crate::deployment::ledger::{ANSWER_TIMEOUT, Done, Ledger, Role};
 use crate::money::{Fen, sum, text, yuan};
@@ -33,7 +33,6 @@ pub fn share(round: usize) -> Fen {
 pub struct Family {
     pub donor: Person,
     pub patient: Person,
-    pub hospital: usize,
 }
 
 pub struct Population {
@@ -54,6 +53,9 @@ impl Population {
             systems: Some(OwnSystems::new(clock)),
             booked: Default::default(),
         });
+        for systems in provinces.iter().flat_map(|province| &province.systems) {
+            systems.platform.lock().calls_ledger = plan.route == Route::Platform;
+        }
         let area = |number: usize| provinces[number % 2].areas[number / 2 % 2];
         let hospital = |number: usize| Hospital {
             area: area(number),
@@ -69,10 +71,10 @@ impl Population {
         };
         let hospitals: Vec<Hospital> = (0..plan.hospitals()).map(hospital).collect();
         let family = |index: usize| {
-            let hospital = index % hospitals.len();
+            let hospital = plan.hospital_of(index);
             let donor = person(index, Insurance::Employee, area(hospital + 1));
             let patient = person(index, Insurance::Resident, area(hospital));
-            Family { donor, patient, hospital }
+            Family { donor, patient }
         };
         let families = (0..plan.families()).map(family).collect();
         Population { provinces, hospitals, families, quota: (0..plan.rounds()).map(share).sum() }
@@ -126,7 +128,7 @@ impl Population {
     }
 
     async fn bind(&self, ledger: &Ledger, family: usize) {
-        let Family { donor, patient, .. } = &self.families[family];
+        let Family { donor, patient } = &self.families[family];
         self.book_of(family).lock().open(family, &donor.id);
         self.book_of(family).lock().credit(family, self.quota);
         for person in [donor, patient] {

@@ -1,11 +1,10 @@
 //! Prints the times of a run beside their floor, and the processor time that the run took.
 //!
 //! The floor is the sum of the round trips and syncs that follow one another in a settlement with aid, each at the shortest
-//! that was measured before the load, so that a busy machine does not raise it. `pay_share` in `gateway/src/front/pay.rs`
-//! makes two calls:
+//! that was measured before the load, so that a busy machine does not raise it:
 //!
-//! 1. The forecast is a linearizable read. The province's node asks the leader for a read index, and the leader has a
-//!    majority confirm that it still leads.
+//! 1. A gateway's forecast is a linearizable read. The province's node asks the leader for a read index, and the leader has
+//!    a majority confirm that it still leads. A platform's forecast stays in the province.
 //! 2. The payment is forwarded to the leader, and is committed once a majority has synced it. The leader's own sync runs
 //!    meanwhile.
 //!
@@ -13,8 +12,8 @@
 //! from the leader. So the booking has the same floor. Calls within a province count as nothing: those of the hospital, of
 //! the platform, of the own node and of the book.
 
-use super::network::FOLLOWERS;
-use super::plan::Plan;
+use super::network::{FOLLOWERS, Network};
+use super::plan::{Plan, Route};
 use super::probes::Samples;
 use crate::deployment::processes::Processes;
 use crate::money::{Fen, yuan};
@@ -29,19 +28,23 @@ pub struct ProcessorTimes {
 }
 
 impl ProcessorTimes {
-    pub fn read(processes: &Processes) -> ProcessorTimes {
-        let programs = processes.ids().map(|(kind, ids)| {
+    pub async fn read(processes: &Processes, network: &Network) -> ProcessorTimes {
+        let delays = network.cpu_time().await;
+        let programs = processes.ids().into_iter().filter(|(_, ids)| !ids.is_empty()).map(|(kind, ids)| {
             (format!("{} {kind}", ids.len()), ids.into_iter().map(cpu_time).sum::<Duration>())
         });
-        let own = ("load generator, mocks and delays".to_owned(), cpu_time(std::process::id()));
-        ProcessorTimes { at: Instant::now(), by_kind: programs.into_iter().chain([own]).collect() }
+        let rest = cpu_time(std::process::id()).saturating_sub(delays);
+        let own = [("load generator and mocks".to_owned(), rest), ("delays".to_owned(), delays)];
+        ProcessorTimes { at: Instant::now(), by_kind: programs.chain(own).collect() }
     }
 
     /// The number of cores that each kind has kept busy on average.
     pub fn cores_since(self, earlier: &ProcessorTimes) -> Vec<(String, f64)> {
         let elapsed = self.at - earlier.at;
         let pairs = self.by_kind.into_iter().zip(&earlier.by_kind);
-        pairs.map(|((kind, time), (_, before))| (kind, (time - *before).div_duration_f64(elapsed))).collect()
+        pairs
+            .map(|((kind, time), (_, before))| (kind, time.saturating_sub(*before).div_duration_f64(elapsed)))
+            .collect()
     }
 }
 
@@ -55,6 +58,8 @@ pub struct Report {
     pub bookings: Vec<Duration>,
     /// The aid of all settlements, with those of the warm-up.
     pub aid: Fen,
+    /// The log entries of the same settlements.
+    pub entries: u64,
     pub at_rest: Samples,
     pub under_load: Samples,
     pub cores: Vec<(String, f64)>,
@@ -76,7 +81,8 @@ impl Report {
         let sync = percentile(&self.at_rest.syncs, 0);
         let forecast = province + majority;
         let payment = province + majority + sync;
-        let floor = forecast + payment;
+        let waits_for_forecast = self.plan.route == Route::Gateway;
+        let floor = if waits_for_forecast { forecast + payment } else { payment };
 
         writeln!(
             f,
@@ -96,9 +102,11 @@ impl Report {
         writeln!(f, "\nthe floor, in ms, from the shortest times before the load")?;
         writeln!(
             f,
-            "  forecast {forecast:6.1} = {province:.1} to the leader and back + {majority:.1} to a majority and back"
+            "  payment  {payment:6.1} = {province:.1} to the leader and back + {majority:.1} to a majority and back + {sync:.1} for a sync"
         )?;
-        writeln!(f, "  payment  {payment:6.1} = the same + {sync:.1} for a sync")?;
+        if waits_for_forecast {
+            writeln!(f, "  forecast {forecast:6.1} = the same without a sync")?;
+        }
         writeln!(
             f,
             "  The commit reaches the donor's province as soon as the result reaches the hospital's."
@@ -113,7 +121,7 @@ impl Report {
             ("to the leader and back", &at_rest.province_trips, &under_load.province_trips),
             ("to a majority and back", &at_rest.majority_trips, &under_load.majority_trips),
             ("a sync", &at_rest.syncs, &under_load.syncs),
-            ("a linearizable read, like a forecast", &at_rest.reads, &under_load.reads),
+            ("a linearizable read", &at_rest.reads, &under_load.reads),
         ] {
             let [p50, p99] = [50, 99].map(|percent| percentile(loaded, percent));
             writeln!(f, "  {name:38}{:9.1}{p50:9.1}{p99:9.1}", percentile(idle, 50))?;
@@ -138,10 +146,14 @@ impl fmt::Display for Report {
         let Plan { rate, seconds, .. } = self.plan;
         let hospitals = self.plan.hospitals();
         let families = self.plan.families();
+        let route = match self.plan.route {
+            Route::Platform => "by the platforms' own calls",
+            Route::Gateway => "through gateways",
+        };
         let delays = FOLLOWERS.map(|(_, delay)| delay.as_millis().to_string()).join(", ");
         writeln!(
             f,
-            "\n{rate} settlements a second for {seconds} s, at {hospitals} hospitals, for {families} families"
+            "\n{rate} settlements a second for {seconds} s {route}, at {hospitals} hospitals, for {families} families"
         )?;
         writeln!(f, "the followers are {delays} ms from the leader, one way\n")?;
         self.write_times(f)?;
@@ -150,6 +162,8 @@ impl fmt::Display for Report {
         writeln!(f)?;
         self.write_processor_times(f)?;
         writeln!(f, "\n{} of {} settlements had aid", self.bookings.len(), rate * seconds)?;
+        let per_entry = self.plan.aided_among(self.plan.settlements()) as f64 / self.entries as f64;
+        writeln!(f, "a log entry had {per_entry:.1} payments on average")?;
         writeln!(f, "tills, ledger and books agree on {} yuan of aid, with the warm-up", yuan(self.aid))
     }
 }
