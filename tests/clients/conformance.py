@@ -52,6 +52,7 @@ MESSAGES = {
 SETTLE = "if (send(row, share, false, deadline) == Change.DONE)"
 REFUSE = "change != Change.DONE && direction > 0 || "
 RESEND = "if (send(row, row.aid, true, deadline) != Change.DONE) return false;"
+IS_CURRENT = "donors.getHeader().getAgeMs() <= MAX_AGE_MS"
 MISTAKES = [
     (SETTLE, "if (send(row, share, false, deadline) != Change.DONE) row.aid = share;", "refusal", "no answer has"),
     (SETTLE, SETTLE.replace("false", "true"), "small-quota", "A settlement is not exact"),
@@ -76,6 +77,8 @@ MISTAKES = [
     ("CHECK = Duration.ofMillis(500)", "CHECK = Duration.ofMillis(2000)", "silent-node", "Give up after 500 ms"),
     (RESEND, "send(row, row.aid, true, deadline); row.unsentSince = null;", "lost-cancellation", "keep a row unsent"),
     (REFUSE, "", "lost-reversal", "no answer has given"),
+    ("isLocal && aidIn(forecast).signum() == 0", "false", "small-quota", "A node that was behind"),
+    (IS_CURRENT, "true", "cut-line", "a node that is cut off"),
 ]
 
 
@@ -103,6 +106,11 @@ class Rehearsal:
     def send(self, case: str, *messages: str) -> str:
         """Sends messages in one transaction. The ledger takes such a number only as its hash."""
         return self.ask("; ".join(f"{text.replace(' ', f' {case}#')} {self.patients[case]}" for text in messages))
+
+    def trips(self, case: str, message: str) -> tuple[str, str]:
+        """Sends a message. Returns its answer, and its calls that have waited for the leader."""
+        self.ask("trips")
+        return self.send(case, message), self.ask("trips")
 
     def play(self, case: str) -> None:
         for message in MESSAGES.get(case, ["settle 1"]):
@@ -160,13 +168,48 @@ def check_library() -> None:
     print(f"Platform passes all {len(rehearsal.patients)} cases, also with transactions that roll back", flush=True)
 
 
-def check_mistakes() -> None:
+def check_trips() -> None:
+    rehearsal = Rehearsal("classes")
+    for case, message, aid, trips in [
+        ("no-donors", "settle 1", "0.00", "[]"),
+        ("pay", "dry-run 1", "300.00", "[forecast]"),
+        ("pay", "settle 1", "300.00", "[submit]"),
+        ("premium", "settle 1", "300.00", "[submit]"),
+        # The node is behind, and the second bill finds the quota used up.
+        ("small-quota", "settle 1", "200.00", "[forecast, submit]"),
+        ("small-quota", "settle 2", "0.00", "[forecast]"),
+        ("cut-line", "settle 1", "0.00", "[forecast]"),
+    ]:
+        found = rehearsal.trips(case, message)
+        assert found == (aid, trips), f"{case}, {message}: {found}"
+    assert rehearsal.ask("sql SELECT COUNT(*) FROM gongji_bills") == "3", "only bills with aid have a row"
+    rehearsal.judge()
+    print("a settlement waits for the leader once, unless its node is behind", flush=True)
+
+
+def rehearse_copy(folder: str, text: str, replacement: str) -> Rehearsal:
+    """Starts a platform on a changed copy of the class."""
     source = SOURCE.read_text("utf-8")
+    assert source.count(text) == 1, f"Platform.java does not have this once: {text}"
+    Path("Platform.java").write_text(source.replace(text, replacement), "utf-8")
+    run(*JAVAC[:-1], folder, "-cp", JAR, "Platform.java")
+    return Rehearsal(folder)
+
+
+def check_linearizable_forecasts() -> None:
+    """A platform may leave out the local forecast. These cases treat that one differently."""
+    rehearsal = rehearse_copy("linearizable", IS_CURRENT, "false")
+    assert rehearsal.trips("pay", "settle 1") == ("300.00", "[forecast, submit]")
+    rehearsal.play("small-quota")
+    rehearsal.play("cut-line")
+    _, report = rehearsal.judge()
+    assert re.findall(r"^  (\S+) +right", report, re.MULTILINE) == ["pay", "small-quota", "cut-line"], report
+    print("a platform whose forecasts are all linearizable is right, too", flush=True)
+
+
+def check_mistakes() -> None:
     for number, (text, mistake, case, words) in enumerate(MISTAKES):
-        assert source.count(text) == 1, f"Platform.java does not have this once: {text}"
-        Path("Platform.java").write_text(source.replace(text, mistake), "utf-8")
-        run(*JAVAC[:-1], f"copy-{number}", "-cp", JAR, "Platform.java")
-        rehearsal = Rehearsal(f"copy-{number}")
+        rehearsal = rehearse_copy(f"copy-{number}", text, mistake)
         rehearsal.play(case)
         if case == "lost-bill":
             rehearsal.play("restore")
@@ -210,6 +253,8 @@ def main() -> None:
         try:
             check_page()
             check_library()
+            check_trips()
+            check_linearizable_forecasts()
             check_mistakes()
         finally:
             for process in started:

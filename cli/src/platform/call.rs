@@ -1,6 +1,8 @@
 //! Reads the three calls with which a platform pays, and their answers, in gRPC and in JSON.
 
+use axum::http::Uri;
 use bytes::Bytes;
+use client::v1::consistency::Level;
 use client::v1::{self, transaction::Call as Verb};
 use node::wire::json::JsonCodec;
 use prost::{Message, Name};
@@ -21,6 +23,8 @@ pub enum Method {
 pub struct Call {
     pub method: Method,
     is_grpc: bool,
+    /// True for a forecast that the node gives without the leader.
+    pub is_local: bool,
     pub patient: String,
     /// It is empty for a check of donors.
     pub transaction: v1::Transaction,
@@ -50,20 +54,35 @@ impl Method {
 
 impl Call {
     /// None for a call that is malformed, or has no revision. The node answers those.
-    pub fn read(method: Method, path: &str, body: &[u8]) -> Option<Call> {
-        let is_grpc = path.starts_with("/gongji.");
+    pub fn read(method: Method, uri: &Uri, body: &[u8]) -> Option<Call> {
+        let is_grpc = uri.path().starts_with("/gongji.");
+        let is_local = method == Method::Forecast && asks_without_leader(is_grpc, uri, body);
         let transaction: v1::Transaction = match (method, is_grpc) {
             (Method::CheckDonors, _) => {
                 let v1::CheckDonorsRequest { person } = decode(is_grpc, body)?;
                 let (transaction, revision) = Default::default();
-                return Some(Call { method, is_grpc, patient: person.to_lowercase(), transaction, revision });
+                return Some(Call {
+                    method,
+                    is_grpc,
+                    is_local,
+                    patient: person.to_lowercase(),
+                    transaction,
+                    revision,
+                });
             }
             (_, false) => decode(false, body)?,
             (Method::Forecast, true) => decode::<v1::ForecastRequest>(true, body)?.transaction?,
             (Method::Submit, true) => decode::<v1::SubmitRequest>(true, body)?.transaction?,
         };
         let Some(Verb::ReviseBill(revision)) = transaction.call.clone() else { return None };
-        Some(Call { method, is_grpc, patient: revision.beneficiary.to_lowercase(), transaction, revision })
+        Some(Call {
+            method,
+            is_grpc,
+            is_local,
+            patient: revision.beneficiary.to_lowercase(),
+            transaction,
+            revision,
+        })
     }
 
     /// The amount of its revision.
@@ -108,11 +127,37 @@ impl Call {
     }
 }
 
+/// True if a forecast has another consistency than the linearizable one.
+fn asks_without_leader(is_grpc: bool, uri: &Uri, body: &[u8]) -> bool {
+    if !is_grpc {
+        let mut names = uri.query().unwrap_or_default().split(['&', '=']);
+        return names.any(|name| matches!(name, "consistency.local" | "consistency.at_least"));
+    }
+    let level = decode::<v1::ForecastRequest>(true, body).and_then(|request| request.consistency?.level);
+    matches!(level, Some(Level::Local(_) | Level::AtLeast(_)))
+}
+
 fn decode<M: Message + Name + Default>(is_grpc: bool, body: &[u8]) -> Option<M> {
     match is_grpc {
         true => M::decode(body.get(GRPC_PREFIX..)?).ok(),
         false => {
             JsonCodec::of(M::NAME).read(std::str::from_utf8(body).ok()?.trim_start_matches('\u{feff}')).ok()
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_query_string_makes_a_forecast_by_http_local() {
+        let is_local = |query: &str| {
+            let uri: Uri = format!("/v2/transactions:forecast{query}").parse().expect("an address");
+            let body = br#"{"revise_bill": {"bill": "dry-run"}}"#;
+            Call::read(Method::Forecast, &uri, body).expect("a revision").is_local
+        };
+        let queries = ["?consistency.local=", "?consistency.at_least=7", "?consistency.linearizable=", ""];
+        assert_eq!(queries.map(is_local), [true, true, false, false]);
     }
 }

@@ -65,6 +65,7 @@ impl Evidence<'_> {
             Self::missing_kind,
             Self::reused_number,
             Self::inexact_change,
+            Self::trusted_local_forecast,
             Self::delay,
             Self::unpromised_aid,
             Self::missing_bill,
@@ -114,6 +115,18 @@ impl Evidence<'_> {
             inexact.revision,
             inexact.bill
         ))
+    }
+
+    fn trusted_local_forecast(&self) -> Option<String> {
+        let was_sent = !self.notes.revisions.is_empty();
+        if self.notes.was_behind && !was_sent {
+            return Some(tr!(
+                "A node that was behind has denied the aid. If a local forecast gives no aid, repeat it as a linearizable one."
+            ));
+        }
+        (self.case == Case::CutLine && was_sent).then(|| {
+            tr!("A bill was sent to a node that is cut off. If the donor check's age_ms is above 2000, make a linearizable forecast.")
+        })
     }
 
     fn delay(&self) -> Option<String> {

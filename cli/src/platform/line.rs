@@ -89,7 +89,7 @@ impl Line {
         let (head, body) = request.into_parts();
         let Some(method) = Method::of(head.uri.path()) else { return self.forward(head, body).await };
         let body = to_bytes(body, MAX_REQUEST_BYTES).await.map_err(io::Error::other)?;
-        let Some(call) = Call::read(method, head.uri.path(), &body) else {
+        let Some(call) = Call::read(method, &head.uri, &body) else {
             show::warning(tr!("a call of {} is malformed, or has no revise_bill", head.uri.path()));
             return self.forward(head, body.into()).await;
         };
@@ -108,6 +108,11 @@ impl Line {
             Fate::Stale => {
                 let reply = self.exchange(&call, head, body).await?;
                 Ok(Reply { body: call.aged(&reply.body, STALE_MS).unwrap_or(reply.body), ..reply }.into())
+            }
+            Fate::Behind => {
+                // The node's own answer for a patient without a quota.
+                let body = replace(body, &call.revision.beneficiary, &Case::NoDonors.patient());
+                Ok(self.exchange(&call, head, body).await?.into())
             }
             Fate::Silence(since) => {
                 let _wait = Wait { line: &self, case, since };

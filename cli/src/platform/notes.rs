@@ -15,6 +15,8 @@ pub struct Notes {
     /// The time of the last check of donors, with which a message begins.
     pub checked: Option<Instant>,
     pub has_forecast: bool,
+    /// True if the last forecast came from a node that lacked the quota.
+    pub was_behind: bool,
     pub revisions: Vec<Sent>,
     /// The longest time for which the platform has waited for an answer that never came.
     pub longest_wait: Duration,
@@ -52,6 +54,8 @@ pub enum Fate {
     Answered,
     /// A node answers that has long been cut off.
     Stale,
+    /// A node answers that does not have the patient's quota yet.
+    Behind,
     /// Nothing comes back. The platform has been waiting since this moment.
     Silence(Instant),
     LostRequest,
@@ -66,8 +70,13 @@ impl Notes {
             Method::Forecast => self.has_forecast = true,
             Method::Submit => self.note_revision(call, now),
         }
+        if (case, call.method) == (Case::SmallQuota, Method::Forecast) {
+            self.was_behind = call.is_local;
+        }
         match (case, call.method) {
             (Case::SilentNode, _) => Fate::Silence(now),
+            (Case::SmallQuota, _) if call.is_local => Fate::Behind,
+            (Case::CutLine, _) if call.is_local => Fate::Answered,
             (Case::CutLine | Case::NoDonors, Method::CheckDonors) => Fate::Stale,
             (Case::CutLine | Case::NoDonors, _) => Fate::Silence(self.checked.unwrap_or(now)),
             (_, Method::Submit) => self.fate_of_revision(case, call, now),

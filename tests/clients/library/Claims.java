@@ -1,5 +1,8 @@
 import gongji.client.*;
+import gongji.v1.ForecastRequest;
 import gongji.v1.Premium;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Proxy;
 import java.math.BigDecimal;
 import java.nio.file.Paths;
 import java.sql.*;
@@ -10,6 +13,8 @@ import org.h2.jdbcx.JdbcDataSource;
 /** A province's platform on the library's class. It works on each line of its input in one transaction, and prints one line. */
 public class Claims {
     private static final String HOSPITAL = "H41010000001";
+    /** The calls that have waited for the leader since the last line `trips`. */
+    private static final List<String> TRIPS = new ArrayList<>();
     private static Platform platform;
     private static PersonKey key;
     private static Connection transaction;
@@ -25,7 +30,7 @@ public class Claims {
         Certificates certificates = Certificates.in(Paths.get(System.getenv("GONGJI_CERTS")));
         String address = System.getenv("GONGJI_ADDR");
         try (Client own = Client.of(address, certificates); Client all = Client.of(address, certificates)) {
-            platform = new Platform(own, all, database);
+            platform = new Platform(noting(own), noting(all), database);
             platform.resend();
             for (Scanner input = new Scanner(System.in); input.hasNextLine(); ) {
                 List<String> answers = new ArrayList<>();
@@ -34,6 +39,22 @@ public class Claims {
                 System.out.println(String.join("; ", answers));
             }
         }
+    }
+
+    /** Notes the trips of a client, and of all that are made from it. */
+    private static LedgerClient noting(LedgerClient client) {
+        return (LedgerClient) Proxy.newProxyInstance(Claims.class.getClassLoader(), new Class<?>[] {LedgerClient.class}, (proxy, method, arguments) -> {
+            String name = method.getName();
+            boolean isLocal = method.getReturnType() == LedgerClient.class || name.equals("prepare") || name.equals("checkDonors")
+                || name.equals("forecast") && ((ForecastRequest) arguments[0]).getConsistency().hasLocal();
+            if (!isLocal) TRIPS.add(name);
+            try {
+                Object result = method.invoke(client, arguments);
+                return result instanceof LedgerClient ? noting((LedgerClient) result) : result;
+            } catch (InvocationTargetException failure) {
+                throw failure.getCause();
+            }
+        });
     }
 
     private static Object serve(String[] words) throws Exception {
@@ -49,6 +70,12 @@ public class Claims {
                 Platform.Change change = platform.change(transaction, bill(words), wanted);
                 if (change == Platform.Change.DONE) sql("UPDATE tills SET stands = ? WHERE setl_id = ?", stands, words[1]);
                 return change;
+            case "dry-run":
+                return platform.dryRun(bill(words), new BigDecimal("300.00")).setScale(2);
+            case "trips":
+                String trips = TRIPS.toString();
+                TRIPS.clear();
+                return trips;
             case "rollback":
                 transaction.rollback();
                 return "undone";

@@ -5,10 +5,12 @@ import gongji.client.LedgerException.Kind;
 import gongji.v1.BillRevised;
 import gongji.v1.CheckDonorsRequest;
 import gongji.v1.CheckDonorsResponse;
+import gongji.v1.Consistency;
 import gongji.v1.ForecastRequest;
 import gongji.v1.ForecastResponse;
 import gongji.v1.GetBillRequest;
 import gongji.v1.GetRestoreRequest;
+import gongji.v1.Local;
 import gongji.v1.ReconcileRequest;
 import gongji.v1.ReconcileRow;
 import gongji.v1.ReplyHeader;
@@ -63,6 +65,10 @@ public final class Platform {
 
     /** The longest wait for a node's word on donors, and for all calls of one message. */
     private static final Duration CHECK = Duration.ofMillis(500), BUDGET = Duration.ofSeconds(3);
+    /** A node that has not heard from the leader for longer may be cut off, or belong to a cluster that a restore has replaced. */
+    private static final long MAX_AGE_MS = 2000;
+    private static final Consistency LOCAL = Consistency.newBuilder().setLocal(Local.getDefaultInstance()).build();
+    private static final Consistency LINEARIZABLE = Consistency.getDefaultInstance();
     /** The time after which no message is still working on a row. */
     private static final Duration SETTLED = Duration.ofSeconds(10);
     /** Allows for the difference between clocks. */
@@ -176,18 +182,29 @@ public final class Platform {
             CheckDonorsResponse donors = checkDonors(bill.person);
             if (donors.getHasNoDonors() || share.signum() == 0) return BigDecimal.ZERO;
             noteRestore(donors.getHeader());
+            // A settlement gets its aid from the revision, so it needs the leader's forecast only to believe that there is none.
+            boolean isLocal = transaction != null && donors.getHeader().getAgeMs() <= MAX_AGE_MS;
             ForecastResponse forecast;
             do {
                 resendFor(transaction, bill.person, deadline);
-                LedgerClient issuer = until(deadline).actingAs(bill.caller());
-                ReviseBill trial = bill.revision(1, share, false).toBuilder().setBill("dry-run").build();
-                forecast = issuer.forecast(ForecastRequest.newBuilder().setTransaction(issuer.prepare(trial)).build());
+                forecast = forecast(bill, share, isLocal ? LOCAL : LINEARIZABLE, deadline);
+                if (isLocal && aidIn(forecast).signum() == 0) forecast = forecast(bill, share, LINEARIZABLE, deadline);
             } while (noteRestore(forecast.getHeader()));
-            return new Answer(forecast.getResult()).getEvent(BillRevised.class).map(event -> new BigDecimal(event.getAid())).orElse(BigDecimal.ZERO);
+            return aidIn(forecast);
         } catch (LedgerException | SQLException failure) {
             Retry.LOG.warning("bill " + bill + " gets no aid: " + failure.getMessage());
             return BigDecimal.ZERO;
         }
+    }
+
+    private ForecastResponse forecast(Bill bill, BigDecimal share, Consistency consistency, long deadline) throws LedgerException {
+        LedgerClient issuer = until(deadline).actingAs(bill.caller());
+        ReviseBill trial = bill.revision(1, share, false).toBuilder().setBill("dry-run").build();
+        return issuer.forecast(ForecastRequest.newBuilder().setTransaction(issuer.prepare(trial)).setConsistency(consistency).build());
+    }
+
+    private static BigDecimal aidIn(ForecastResponse forecast) {
+        return new Answer(forecast.getResult()).getEvent(BillRevised.class).map(event -> new BigDecimal(event.getAid())).orElse(BigDecimal.ZERO);
     }
 
     /** An answer counts at any age: if the node is cut off, no relative could pay anyway. */
