@@ -6,6 +6,7 @@
 //! * [`program`] is the binary under test. [`cluster`] also copies and replaces nodes, and [`autopilot`] lets it do so itself.
 //! * [`recorder`] and [`traffic`] make a random workload with the answers that are expected.
 //! * [`replay`] and [`read_values`] compare the nodes with the oracle, a reference ledger in memory.
+//! * [`bills`] checks that each bill has the aid of its highest revision.
 //! * [`scenario`] joins a cluster, its workload and all checkers.
 //! * [`corruption`], [`bad_sector`] and [`log_damage`] damage files, and [`attack`] is a hostile client.
 //! * [`chaos`] injects every fault into real processes. [`power`] cuts the power of a real node.
@@ -17,6 +18,7 @@
 pub mod attack;
 pub mod autopilot;
 pub mod bad_sector;
+pub mod bills;
 pub mod chaos;
 pub mod cluster;
 pub mod corruption;

@@ -1,13 +1,14 @@
 //! A client that records every call in the history, and the fixture of a workload.
 
-use client::{Call, Caller, Client, Error, Outcome, Verb};
+use client::{Call, Caller, Client, Error, Outcome, Reason, Verb};
 use parking_lot::Mutex;
 use std::sync::Arc;
 use testbed::history::{Expect, History, OpId};
-use testbed::setup::{create_families, register};
-use workload::{Family, Plan, Request, transaction};
+use testbed::setup;
+use workload::{Family, Plan, Request, hold_externally, transaction};
 
-/// Areas in provinces with wide and with narrow kinship.
+/// Areas in provinces with wide and with narrow kinship. The ledger keeps the accounts of the first one, in which the
+/// first family's donor is insured.
 pub const AREAS: [&str; 4] = ["320500", "410100", "440100", "130100"];
 /// The number of families of a load.
 pub const FAMILIES: usize = 24;
@@ -19,20 +20,51 @@ pub struct Fixture {
     /// The current relation of each family. None while it is being changed, or if the outcome of a
     /// change is unknown.
     pub relations: Arc<Mutex<Vec<Option<String>>>>,
+    /// The areas whose accounts are held externally.
+    external_areas: Vec<&'static str>,
 }
 
 impl Fixture {
     /// Creates the test data. Every step must succeed.
     pub async fn create(client: &Client, history: &History, seed: u64) -> Fixture {
+        let created = Fixture::try_create(client, history, seed).await;
+        created.unwrap_or_else(|error| panic!("the setup failed: {error}"))
+    }
+
+    async fn try_create(client: &Client, history: &History, seed: u64) -> Result<Fixture, testbed::Error> {
         let areas = AREAS.to_vec();
         let families = FAMILIES;
         let plan = Plan { areas, families, credit: 5_000_000, quota: 200_000, account_ratio: 0.5, seed };
-        let registered = register(client, Some(history), &AREAS).await;
-        registered.unwrap_or_else(|error| panic!("the setup failed: {error}"));
-        let families = create_families(client, Some(history), &plan).await;
-        let families = families.unwrap_or_else(|error| panic!("the setup failed: {error}"));
+
+        // This is refused for a province that has chosen before, and by the rules of 0.6.0. The ledger then keeps its accounts.
+        let choices = AREAS[1..].iter().map(|area| hold_externally(&area[..2])).collect();
+        let outcomes = setup::submit(client, Some(history), choices, &[Reason::EffectiveInPast]).await?;
+        let chosen =
+            AREAS[1..].iter().zip(outcomes).filter(|(_, outcome)| matches!(outcome, Outcome::Done(_)));
+        let external_areas: Vec<&'static str> = chosen.map(|(area, _)| *area).collect();
+        setup::register(client, Some(history), &AREAS).await?;
+
+        let enrol = |family: &Family| family.enrol_beside(&external_areas, plan.credit, history.now());
+        let accept = |family: &Family| {
+            if external_areas.contains(&family.donor_area) {
+                family.accept_and_fund(plan.quota)
+            } else {
+                family.accept(plan.quota)
+            }
+        };
+        let families = setup::create(client, Some(history), &plan, enrol, accept).await?;
         let relations = families.iter().map(|family| Some(family.relation.clone())).collect();
-        Fixture { families, relations: Arc::new(Mutex::new(relations)) }
+        Ok(Fixture { families, relations: Arc::new(Mutex::new(relations)), external_areas })
+    }
+
+    /// Returns true if the donor's account is held externally.
+    pub fn is_external(&self, family: &Family) -> bool {
+        self.external_areas.contains(&family.donor_area)
+    }
+
+    /// The families whose donors have their accounts in the ledger, where they can be credited.
+    pub fn families_in_ledger(&self) -> Vec<&Family> {
+        self.families.iter().filter(|family| !self.is_external(family)).collect()
     }
 }
 

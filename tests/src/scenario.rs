@@ -1,10 +1,11 @@
 //! A scenario: a cluster of real nodes with its fixture, a workload, and all checkers.
 
+use crate::bills::{BillChecker, Cases};
 use crate::cluster::{Cluster, Options};
 use crate::harness::{assert_clean, rng, wait_for};
 use crate::read_values::{ObservedRead, ReadValueChecker};
 use crate::recorder::Fixture;
-use crate::replay;
+use crate::replay::{self, ReferenceLedger};
 use crate::traffic::{Load, LoadConfig};
 use client::{Client, Entry};
 use rand::rngs::StdRng;
@@ -18,7 +19,7 @@ use tokio::task::JoinHandle;
 
 /// The kinds of event that every load must cause.
 const REQUIRED_EVENTS: &[&str] =
-    &["Settled", "Refunded", "QuotaSet", "QuotaReduced", "AccountCredited", "Refused"];
+    &["BillRevised", "Settled", "Refunded", "QuotaSet", "QuotaReduced", "AccountCredited", "Refused"];
 
 /// A cluster under test.
 #[derive(Debug)]
@@ -47,6 +48,8 @@ pub struct CheckReport {
     pub transactions: u64,
     /// Transactions whose outcome was unknown at first.
     pub resolved_later: usize,
+    /// What the payments have done.
+    pub cases: Cases,
 }
 
 impl Scenario {
@@ -138,10 +141,17 @@ impl Scenario {
         self.check_logs(&mut report);
         report.transactions = entries.iter().map(|entry| entry.decisions.len() as u64).sum();
 
+        let bills = BillChecker::new(entries);
         drop(reference);
         let mut read_checker = ReadValueChecker::new(reads);
-        report
-            .add("reference ledger", self.replay(full_journal_node, index, &digest, &mut read_checker).await);
+        match self.replay(full_journal_node, index, &digest, &mut read_checker).await {
+            Ok(replayed) => {
+                report.add("bills", bills.check(&replayed.state));
+                report.add("reference ledger", replayed.violations);
+            }
+            Err(error) => report.add("reference ledger", vec![error]),
+        }
+        report.cases = bills.cases;
         report.add("read values", read_checker.violations);
         report
     }
@@ -180,29 +190,24 @@ impl Scenario {
         index: u64,
         digest: &str,
         read_checker: &mut ReadValueChecker<'_>,
-    ) -> Violations {
+    ) -> Result<ReferenceLedger, String> {
         // A snapshot makes the journal durable up to its index. Later entries are in the log only.
         let snapshot = self.cluster.snapshot(node_index).await;
         self.cluster.terminate(node_index).await;
         let copy = self.cluster.copy_data(node_index, &format!("replayed-{node_index}-{index}"));
         self.cluster.start_node(node_index).await;
-        let replayed = match replay::replay_data(&copy, index.min(snapshot.index), |index, ledger| {
+        let mut replayed = replay::replay_data(&copy, index.min(snapshot.index), |index, ledger| {
             read_checker.before_entry(index, ledger)
-        }) {
-            Ok(replayed) => replayed,
-            Err(error) => {
-                return vec![format!("the journal of node {node_index} cannot be replayed: {error}")];
-            }
-        };
-        let mut violations = replayed.violations.clone();
+        })
+        .map_err(|error| format!("the journal of node {node_index} cannot be replayed: {error}"))?;
         if replayed.digest() != digest {
             let reference_digest = replayed.digest();
-            violations.push(format!(
+            replayed.violations.push(format!(
                 "at index {index} the nodes have the digest {digest}, the reference ledger {reference_digest}"
             ));
         }
-        violations.extend(replayed.audit());
-        violations
+        replayed.violations.extend(replayed.audit());
+        Ok(replayed)
     }
 
     /// Sends transactions with an unknown outcome again until it is known. Returns their number.

@@ -13,12 +13,24 @@ use testbed::history::{Expect, History, OpId};
 use tokio::task::JoinSet;
 use tokio::time::MissedTickBehavior;
 use workload::{
-    Family, Kind, Mix, Request, Traffic, TrafficProfile, accept, propose, reduce_quota, release, set_quota,
-    yuan,
+    Family, Kind, Mix, Request, Traffic, TrafficProfile, accept, credit, propose, reduce_quota, release,
+    set_quota, unique_name, yuan,
 };
 
 /// The shortest timeout of callers that wait for an answer.
 const LONG_TIMEOUT: Duration = Duration::from_secs(15);
+/// Bills are sent as revisions. A few are paid and refunded as a gateway does it.
+const MIX: [(Kind, u32); 7] = [
+    (Kind::Bill, 42),
+    (Kind::Revise, 20),
+    (Kind::Undo, 10),
+    (Kind::LateRevision, 5),
+    (Kind::RepeatedRevision, 5),
+    (Kind::Settle, 12),
+    (Kind::Refund, 6),
+];
+/// The largest payment, in fen. The quotas cover most bills of this size.
+const MAX_FEN: u64 = 15_000;
 
 /// Settings of a load.
 #[derive(Clone, Debug)]
@@ -63,9 +75,9 @@ impl Load {
             })
             .map(|client| Recorder::new(&client, history))
             .collect();
-        let mix = Mix(vec![(Kind::Settle, 60), (Kind::Refund, 12), (Kind::Credit, 4)]);
+        let mix = Mix(MIX.to_vec());
         let profile =
-            TrafficProfile { mix, max_amount: 30_000, all_or_nothing_ratio: 0.1, unusual_ratio: 0.4 };
+            TrafficProfile { mix, max_amount: MAX_FEN, all_or_nothing_ratio: 0.1, unusual_ratio: 0.4 };
         for number in 0..config.callers {
             let traffic =
                 Traffic::new(fixture.families.clone(), profile.clone(), seed.wrapping_add(number as u64));
@@ -112,7 +124,8 @@ impl Worker {
         while !self.stop.load(Ordering::Relaxed) {
             ticks.tick().await;
             match self.traffic.rng.random_range(0..100) {
-                0..76 => self.send_next().await,
+                0..72 => self.send_next().await,
+                72..76 => self.credit_account().await,
                 76..86 => self.change_relation().await,
                 86..90 => self.resend_payment().await,
                 90..92 => self.reuse_id().await,
@@ -128,8 +141,9 @@ impl Worker {
     /// Sends the next request of the traffic, which is mostly a payment.
     async fn send_next(&mut self) {
         let (caller, call) = self.traffic.next_request(SystemTime::now());
-        let is_payment = matches!(call, Call::Settle(_));
+        let is_payment = matches!(call, Call::ReviseBill(_) | Call::Settle(_));
         let expect = match &call {
+            Call::ReviseBill(revision) if revision.exact => Expect::Either(&[Reason::NotCovered]),
             Call::Settle(settle) if settle.all_or_nothing => Expect::Either(&[Reason::NotCovered]),
             _ => Expect::Done,
         };
@@ -144,29 +158,45 @@ impl Worker {
         }
     }
 
+    /// Pays money into an account in the ledger.
+    async fn credit_account(&mut self) {
+        let families = self.fixture.families_in_ledger();
+        let family = families.choose(&mut self.traffic.rng).expect("the ledger keeps some accounts");
+        let fen = self.traffic.rng.random_range(1..=MAX_FEN);
+        let request = credit(&family.donor, family.donor_area, fen, SystemTime::now());
+        // The history keeps the reply, and a checker judges it.
+        let (_op, _reply) = self.recorder.submit(request, Expect::Done).await;
+    }
+
     /// Changes the relation of one of this worker's families, so that nothing else uses it meanwhile. If an outcome stays
     /// unknown, it may be decided later, so the relation is not used again.
     async fn change_relation(&mut self) {
         let Some(family_index) = self.families.choose(&mut self.traffic.rng).copied() else { return };
         let Some(relation) = self.fixture.relations.lock()[family_index].take() else { return };
-        let Family { donor, beneficiary, .. } = self.fixture.families[family_index].clone();
+        let mut family = self.fixture.families[family_index].clone();
+        family.relation.clone_from(&relation);
+        let Family { donor, beneficiary, .. } = &family;
         let fen = self.traffic.rng.random_range(1..100_000);
         let next = match self.traffic.rng.random_range(0..10) {
+            0..6 if self.fixture.is_external(&family) => {
+                let funded = family.fund_quota(fen, unique_name(&mut self.traffic.rng, SystemTime::now()));
+                self.submit_until_known(funded, Expect::Done).await.map(|_| relation)
+            }
             0..6 => {
-                let raised = set_quota(&donor, &relation, fen, None);
+                let raised = set_quota(donor, &relation, fen, None);
                 self.submit_until_known(raised, Expect::Either(&[Reason::BalanceExceeded]))
                     .await
                     .map(|_| relation)
             }
             6..8 => {
-                let reduced = reduce_quota(&donor, &relation, fen);
+                let reduced = reduce_quota(donor, &relation, fen);
                 self.submit_until_known(reduced, Expect::Either(&[Reason::QuotaExceeded]))
                     .await
                     .map(|_| relation)
             }
             _ => {
-                let either = if self.traffic.rng.random() { &donor } else { &beneficiary };
-                self.renew(release(either, &relation), &donor, &beneficiary).await
+                let either = if self.traffic.rng.random() { donor } else { beneficiary };
+                self.renew(release(either, &relation), donor, beneficiary).await
             }
         };
         self.fixture.relations.lock()[family_index] = next;
@@ -211,9 +241,12 @@ impl Worker {
         let history = &self.recorder.history;
         let Some(op) = paid.filter(|op| history.is_answered(*op)) else { return };
         let mut other = history.transaction(op);
-        if let Some(Call::Settle(share)) = &mut other.call {
-            // No other payment of the load is that large.
-            share.amount = yuan(99_999_999).to_string();
+        // No other payment of the load is that large.
+        let amount = yuan(99_999_999).to_string();
+        match &mut other.call {
+            Some(Call::ReviseBill(revision)) => revision.amount = amount,
+            Some(Call::Settle(share)) => share.amount = amount,
+            call => unreachable!("{call:?} is no payment"),
         }
         self.recorder.resend(history.begin(other, Expect::Reused)).await.ok();
     }

@@ -16,6 +16,7 @@ mod autopilot;
 mod backup;
 mod bad_input;
 mod bad_start;
+mod default_load;
 mod failing_disk;
 mod gateway;
 mod handbook;

@@ -10,7 +10,7 @@ use std::time::Duration;
 use testbed::checker;
 use testbed::cluster::CONVERGE_TIMEOUT;
 use testbed::server;
-use tests::cluster::Options;
+use tests::cluster::{Cluster, Options};
 use tests::harness::{assert_clean, number_from_env, run_alone, run_alone_within, wait_for};
 use tests::program::{self, CommandOutput};
 use tests::scenario::Scenario;
@@ -263,18 +263,22 @@ fn run_without_timeout(program: &Path, arguments: &[&str]) -> String {
 fn a_backup_from_before_the_upgrade_is_restored_with_the_log_behind_it() {
     let next = next_program();
     run_alone(async |seed| {
-        let mut scenario = Scenario::start(seed, Options::default()).await;
-        let old = scenario.cluster.settings.program.clone();
-        let address = scenario.cluster.address(0);
+        let mut cluster = Cluster::start(Options::default()).await;
+        let old = cluster.settings.program.clone();
+        let address = cluster.address(0);
         let couples = number_from_env("GONGJI_TEST_COUPLES", 500);
         // A node reads the whole ledger when it starts after an upgrade.
-        scenario.cluster.settings.ready_timeout += Duration::from_millis(couples);
+        cluster.settings.ready_timeout += Duration::from_millis(couples);
         let couples = couples.to_string();
-        let all: Vec<String> = (0..3).map(|node_index| scenario.cluster.address(node_index)).collect();
+        let all: Vec<String> = (0..3).map(|node_index| cluster.address(node_index)).collect();
+        let all = all.join(",");
+        // The benchmark comes first, because it needs all provinces to keep their accounts in the same way.
+        let mix = "settle=70,refund=20,set_quota=10";
         run_without_timeout(
             &old,
-            &["bench", "--addr", &all.join(","), "--couples", &couples, "--seconds", "5"],
+            &["bench", "--addr", &all, "--mix", mix, "--couples", &couples, "--seconds", "5"],
         );
+        let mut scenario = Scenario::with_cluster(seed, cluster).await;
         let folder = scenario.cluster.path().join("backup");
         fs::create_dir(&folder).expect("a new folder");
         let folder = folder.to_str().expect("UTF-8");

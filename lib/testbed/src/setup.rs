@@ -123,14 +123,15 @@ pub async fn create_families(
 /// # Errors
 /// The cluster does not answer, or refuses.
 pub async fn create_funded_families(client: &Client, plan: &Plan) -> Result<Arc<[Family]>, Error> {
-    let accept = |family: &Family| {
-        let reference = format!("F{}", family.relation);
-        [workload::accept(&family.beneficiary, &family.relation), family.fund_quota(plan.quota, reference)]
-    };
-    create(client, None, plan, Family::enrol_without_credit, accept).await
+    create(client, None, plan, Family::enrol_without_credit, |family| family.accept_and_fund(plan.quota))
+        .await
 }
 
-async fn create(
+/// Creates families with these requests, before and after their relations are proposed.
+///
+/// # Errors
+/// The cluster does not answer, or refuses.
+pub async fn create(
     client: &Client,
     history: Option<&History>,
     plan: &Plan,

@@ -4,9 +4,11 @@
 //! their random requests. `gongji bench`, `gongji demo`, the simulation, the chaos test and the storage
 //! tests share them. Everything follows from a seed. Nothing is sent from here, and no clock is read.
 
+mod bills;
 mod traffic;
 
-pub use traffic::{Creation, Kind, Mix, RefundablePayment, Traffic, TrafficProfile};
+pub use bills::Revision;
+pub use traffic::{Creation, Kind, Mix, RefundablePayment, Traffic, TrafficProfile, unique_name};
 
 use client::v1::set_quota::Expiry;
 use client::v1::{self, transaction::Call};
@@ -243,14 +245,25 @@ pub struct Family {
 impl Family {
     /// Enrols both.
     pub fn enrol(&self, fen: u64, now: SystemTime) -> Vec<Request> {
-        let donor = enrol(&self.donor, Insurance::Employee, self.donor_area, fen, now);
-        [donor, enrol(&self.beneficiary, self.insurance, self.area, fen, now)].concat()
+        self.enrol_beside(&[], fen, now)
     }
 
-    /// Enrols both, where the province holds the accounts.
+    /// Enrols both, where the provinces hold the accounts.
     pub fn enrol_without_credit(&self) -> Vec<Request> {
-        let donor = enrol_without_credit(&self.donor, Insurance::Employee, self.donor_area);
-        [donor, enrol_without_credit(&self.beneficiary, self.insurance, self.area)].concat()
+        self.enrol_beside(&[self.donor_area, self.area], 0, UNIX_EPOCH)
+    }
+
+    /// Enrols both. An account gets money, unless it is in one of the areas with externally held accounts.
+    pub fn enrol_beside(&self, external_areas: &[&str], fen: u64, now: SystemTime) -> Vec<Request> {
+        let enrol_in = |person: &str, insurance, area: &str| {
+            if external_areas.contains(&area) {
+                enrol_without_credit(person, insurance, area)
+            } else {
+                enrol(person, insurance, area, fen, now)
+            }
+        };
+        let donor = enrol_in(&self.donor, Insurance::Employee, self.donor_area);
+        [donor, enrol_in(&self.beneficiary, self.insurance, self.area)].concat()
     }
 
     /// The donor's agency funds quota from its own book, in which the freeze has this name.
@@ -268,6 +281,11 @@ impl Family {
     /// The beneficiary accepts it, and the donor sets the quota.
     pub fn accept(&self, fen: u64) -> [Request; 2] {
         [accept(&self.beneficiary, &self.relation), set_quota(&self.donor, &self.relation, fen, None)]
+    }
+
+    /// The beneficiary accepts it, and the donor's agency funds the quota.
+    pub fn accept_and_fund(&self, fen: u64) -> [Request; 2] {
+        [accept(&self.beneficiary, &self.relation), self.fund_quota(fen, format!("F{}", self.relation))]
     }
 }
 
@@ -330,16 +348,16 @@ mod tests {
     }
 
     #[test]
-    fn a_revision_lowers_a_bill_that_was_paid() {
+    fn a_revision_lowers_an_earlier_bill() {
         let plan =
             Plan { areas: vec!["320500"], families: 5, credit: 0, quota: 1, account_ratio: 0.0, seed: 7 };
         let mix = Mix(vec![(Kind::Bill, 1), (Kind::Revise, 1)]);
         let profile = TrafficProfile { mix, max_amount: 900, all_or_nothing_ratio: 0.0, unusual_ratio: 0.0 };
         let mut traffic = Traffic::new(plan.families().into(), profile, plan.seed);
         let mut bills = std::collections::BTreeMap::new();
-        for index in 0..200 {
+        for _ in 0..200 {
             let (caller, call) = traffic.next_request(UNIX_EPOCH);
-            let Call::ReviseBill(bill) = call.clone() else { panic!("{call:?}") };
+            let Call::ReviseBill(bill) = call else { panic!("{call:?}") };
             let fen = bill.amount.parse::<Yuan>().expect("an amount").fen();
             match bills.insert(bill.bill, (caller.clone(), bill.revision, fen)) {
                 Some((issuer, revision, before)) => {
@@ -348,7 +366,6 @@ mod tests {
                 }
                 None => assert_eq!(bill.revision, 1),
             }
-            traffic.record_done(&transaction((caller, call)), index, 0);
         }
         assert!(bills.values().any(|(_, revision, _)| *revision > 2), "no bill was revised twice");
     }

@@ -1,5 +1,6 @@
 //! The random workload of a country: bills, payments, refunds, holds, and changes of relations and quotas.
 
+use crate::bills::{Bills, Revision};
 use crate::{
     Family, Request, accept, credit, hospital, person, pharmacy, propose, reduce_quota, refund, release,
     set_quota, settle, yuan,
@@ -21,6 +22,12 @@ pub enum Kind {
     Bill,
     /// A later revision lowers a bill, or cancels it.
     Revise,
+    /// A later revision undoes the last one.
+    Undo,
+    /// A revision arrives after a higher one.
+    LateRevision,
+    /// A revision is sent again, with a new request id.
+    RepeatedRevision,
     /// A province funds quota from an account that it holds.
     FundQuota,
     /// A personal share is paid.
@@ -59,8 +66,8 @@ pub struct TrafficProfile {
     pub max_amount: u64,
     /// The share of payments that ask for all or nothing.
     pub all_or_nothing_ratio: f64,
-    /// The share of unusual requests: payments without the own account or in another area, quotas that
-    /// expire soon, and requests about new relations.
+    /// The share of unusual requests: payments without the own account or in another area, bills that
+    /// are not exact, quotas that expire soon, and requests about new relations.
     pub unusual_ratio: f64,
 }
 
@@ -74,25 +81,6 @@ pub struct RefundablePayment {
     pub fen: u64,
     /// The part for which no refund was requested yet, in fen.
     refundable: u64,
-}
-
-/// The last revision of a bill.
-#[derive(Clone, Debug)]
-pub struct Bill {
-    issuer: Caller,
-    number: String,
-    revision: u32,
-    beneficiary: String,
-    fen: u64,
-}
-
-impl Bill {
-    fn into_request(self) -> Request {
-        let Bill { issuer, number: bill, revision, beneficiary, fen } = self;
-        let amount = yuan(fen).to_string();
-        let call = v1::ReviseBill { bill, revision, beneficiary, amount, exact: true, ..Default::default() };
-        (issuer, Call::ReviseBill(call))
-    }
 }
 
 /// A hold that can be confirmed or voided.
@@ -112,7 +100,6 @@ struct Offer {
 /// The thing that a request creates if it is done, as far as later requests need it.
 #[derive(Clone, Debug)]
 pub enum Creation {
-    Bill(Bill),
     Payment { refunder: Caller, fen: u64 },
     Hold { institution: String },
     Offer { relation: String },
@@ -124,21 +111,12 @@ impl Creation {
     pub fn of(transaction: v1::Transaction) -> Creation {
         let paid =
             |refunder, amount: &str| Creation::Payment { refunder, fen: amount.parse().map_or(0, Yuan::fen) };
-        let caller = transaction.caller.and_then(|caller| caller.who);
         match transaction.call {
-            Some(Call::ReviseBill(call)) if let Some(v1::caller::Who::Institution(issuer)) = caller => {
-                Creation::Bill(Bill {
-                    issuer: Caller::Institution(issuer),
-                    number: call.bill,
-                    revision: call.revision,
-                    beneficiary: call.beneficiary,
-                    fen: call.amount.parse().map_or(0, Yuan::fen),
-                })
-            }
             Some(Call::Settle(call)) => paid(Caller::Institution(call.institution), &call.amount),
             Some(Call::PayPremium(call)) => paid(Caller::Person(call.beneficiary), &call.amount),
             Some(Call::AuthoriseSpend(call)) => Creation::Hold { institution: call.institution },
             Some(Call::SetQuota(call)) => Creation::Offer { relation: call.relation },
+            Some(Call::FundQuota(call)) => Creation::Offer { relation: call.relation },
             Some(Call::ProposeRelation(call)) => {
                 Creation::Relation { donor: call.donor, beneficiary: call.beneficiary }
             }
@@ -159,7 +137,7 @@ pub struct Traffic {
     pub rng: SmallRng,
     profile: TrafficProfile,
     payments: Vec<RefundablePayment>,
-    bills: Vec<Bill>,
+    bills: Bills,
     /// Relations between people of different families.
     new_relations: VecDeque<Family>,
     holds: VecDeque<Hold>,
@@ -173,7 +151,7 @@ impl Traffic {
             rng: SmallRng::seed_from_u64(seed),
             profile,
             payments: Vec::new(),
-            bills: Vec::new(),
+            bills: Bills::default(),
             new_relations: VecDeque::new(),
             holds: VecDeque::new(),
             offers: VecDeque::new(),
@@ -202,20 +180,15 @@ impl Traffic {
                 family.propose()
             }
             Kind::FundQuota => family.fund_quota(fen, unique_name(rng, now)),
-            Kind::Revise if !bills.is_empty() => {
-                // It is remembered again when this revision is done.
-                let bill = bills.swap_remove(rng.random_range(0..bills.len()));
-                let fen = if rng.random() { 0 } else { rng.random_range(0..bill.fen) };
-                Bill { revision: bill.revision + 1, fen, ..bill }.into_request()
-            }
-            Kind::Bill | Kind::Revise => {
-                let issuer = Caller::Institution(if rng.random() {
-                    hospital(family.area)
-                } else {
-                    pharmacy(family.area)
-                });
-                let number = unique_name(rng, now);
-                Bill { issuer, number, revision: 1, beneficiary: beneficiary.clone(), fen }.into_request()
+            Kind::Revise if let Some(lowered) = bills.lower(rng) => lowered.into_request(),
+            Kind::Undo if let Some(undoing) = bills.undo() => undoing.into_request(),
+            Kind::LateRevision if let Some(late) = bills.outdated() => late.into_request(),
+            Kind::RepeatedRevision if let Some(again) = bills.latest(rng) => again.into_request(),
+            Kind::Bill | Kind::Revise | Kind::Undo | Kind::LateRevision | Kind::RepeatedRevision => {
+                let institution = if rng.random() { hospital(family.area) } else { pharmacy(family.area) };
+                let mut first = Revision::first(beneficiary, institution, unique_name(rng, now), fen);
+                first.exact = !is_unusual(rng);
+                bills.issue(first, rng).into_request()
             }
             Kind::Propose => propose(donor, donor, &stranger.beneficiary),
             Kind::Accept => accept(beneficiary, relation),
@@ -333,7 +306,6 @@ impl Traffic {
                 let payment = RefundablePayment { payment: id, refunder, fen, refundable: fen };
                 remember(&mut self.payments, payment, &mut self.rng)
             }
-            Creation::Bill(bill) if bill.fen > 0 => remember(&mut self.bills, bill, &mut self.rng),
             Creation::Hold { institution } => push_recent(&mut self.holds, Hold { id, institution }),
             Creation::Offer { relation } => push_recent(&mut self.offers, Offer { id, relation }),
             Creation::Relation { donor, beneficiary } => {
@@ -347,19 +319,19 @@ impl Traffic {
                     push_recent(&mut self.new_relations, stranger);
                 }
             }
-            Creation::Bill(_) | Creation::Nothing => {}
+            Creation::Nothing => {}
         }
     }
 }
 
 /// The name of a bill or a freeze. The time keeps it apart from those of an earlier run with the same seed.
-fn unique_name(rng: &mut SmallRng, now: SystemTime) -> String {
-    let seconds = now.duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
-    format!("{seconds}{:016x}", rng.random::<u64>())
+pub fn unique_name(rng: &mut SmallRng, now: SystemTime) -> String {
+    let millis = now.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis() as u64;
+    format!("{millis:x}{:016x}", rng.random::<u64>())
 }
 
 /// Adds an item. Once there are enough, it replaces a random one.
-fn remember<T>(items: &mut Vec<T>, item: T, rng: &mut SmallRng) {
+pub(crate) fn remember<T>(items: &mut Vec<T>, item: T, rng: &mut SmallRng) {
     if items.len() < MAX_PAYMENTS {
         items.push(item);
     } else {

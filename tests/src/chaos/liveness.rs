@@ -11,7 +11,7 @@ use std::time::{Duration, Instant, SystemTime};
 use testbed::history::Expect;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
-use workload::{Family, credit, pharmacy, settle, transaction};
+use workload::{Family, Revision, credit, pharmacy, transaction};
 
 /// The maximum time for a payment. It is several times as long as a cluster needs, because the
 /// machine may be busy.
@@ -64,8 +64,10 @@ impl Nemesis {
 
     /// Sends a payment until it is answered.
     async fn pay(&self, recorder: &Recorder) {
-        let Family { beneficiary, area, .. } = &self.scenario.fixture.families[0];
-        let op = recorder.history.begin(transaction(settle(beneficiary, &pharmacy(area), 1)), Expect::Done);
+        let Family { beneficiary, area, .. } = &self.scenario.fixture.families[1];
+        let bill = format!("L{}", recorder.history.sent());
+        let request = Revision::first(beneficiary, pharmacy(area), bill, 1).into_request();
+        let op = recorder.history.begin(transaction(request), Expect::Done);
         while !recorder.history.is_answered(op) {
             sleep(RETRY_BACKOFF).await;
             recorder.resend(op).await.ok();
@@ -78,9 +80,8 @@ impl Nemesis {
         let _active = self.monitor.activate(Fault::Overload, self.monitor.phases());
         let is_over = Arc::new(AtomicBool::new(false));
         let mut callers = JoinSet::new();
-        for (node_index, family) in
-            all.iter().cycle().zip(self.scenario.fixture.families.iter().cycle()).take(BULK_CALLERS)
-        {
+        let families = self.scenario.fixture.families_in_ledger();
+        for (node_index, family) in all.iter().cycle().zip(families.into_iter().cycle()).take(BULK_CALLERS) {
             let client = self.scenario.cluster.client(*node_index);
             let history = self.scenario.history.clone();
             let family = family.clone();

@@ -96,6 +96,7 @@ impl Nemesis {
         let reads = nemesis.readers.stop();
         let mut report = nemesis.scenario.check_with_reads(MIN_TRANSACTIONS, &reads).await;
         report.add("no panic", nemesis.panics());
+        eprintln!("payments: {:?}", report.cases);
         report.assert_clean("all faults");
 
         let leaderless = nemesis.monitor.leaderless();

@@ -196,6 +196,9 @@ impl SimClients {
         let opening = self.now().plus_ms(OPENING_DELAY_MS);
         let genesis = self.workload.lock().begin(&config.policy, cluster, now, opening);
         self.submit_all(rng, genesis).await;
+        if config.has_revisions {
+            self.activate_newest_rules(rng).await;
+        }
 
         let proposed = self.workload.lock().propose();
         self.submit_all(rng, proposed).await;
@@ -203,12 +206,17 @@ impl SimClients {
         let accepted = self.workload.lock().accept();
         self.submit_all(rng, accepted).await;
 
-        if config.autopilot.is_some() {
-            // The autopilot is refused under the first rules, which all other seeds keep.
-            let newest = v1::ActivateRules { level: ledger::level::LATEST.into() };
-            self.submit_all(rng, vec![(client::Caller::National, Call::ActivateRules(newest))]).await;
-            self.submit_all(rng, super::workload::keep_in_ledger()).await;
+        // The autopilot is refused under the first rules, which the remaining seeds keep.
+        if config.autopilot.is_some() && !config.has_revisions {
+            self.activate_newest_rules(rng).await;
         }
+    }
+
+    async fn activate_newest_rules(&self, rng: &mut SmallRng) {
+        let newest = v1::ActivateRules { level: ledger::level::LATEST.into() };
+        self.submit_all(rng, vec![(client::Caller::National, Call::ActivateRules(newest))]).await;
+        let choices = self.workload.lock().choose_keeping();
+        self.submit_all(rng, choices).await;
     }
 
     async fn submit_all(&self, rng: &mut SmallRng, requests: Vec<Request>) {

@@ -235,6 +235,9 @@ impl Totals {
         sum.digests += report.digests;
         sum.simulated += report.simulated;
         sum.polls += report.polls;
+        for (case, count) in &report.cases {
+            *sum.cases.entry(*case).or_default() += count;
+        }
         for (cell, count) in &report.faults {
             *sum.faults.entry(*cell).or_default() += count;
         }
@@ -285,6 +288,7 @@ impl Totals {
             self.sum.unknown,
             per_cpu_second(faults),
         );
+        println!("payments: {:?}", self.sum.cases);
         println!(
             "{} messages carried, {} digests compared, {} polls; {empty_cells} cells of the table are empty",
             self.sum.messages, self.sum.digests, self.sum.polls

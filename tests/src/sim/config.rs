@@ -57,6 +57,9 @@ pub struct SimConfig {
     pub has_blinks: bool,
     /// The times of the autopilot, in those seeds that turn it on.
     pub autopilot: Option<AutopilotTimes>,
+    /// True if bills are sent as revisions, and accounts are held externally. The other seeds pay with `settle` from
+    /// accounts in the ledger.
+    pub has_revisions: bool,
     /// The time between two calls of a client.
     pub think_time: DurationRange,
     /// The parameters of the ledger's rules.
@@ -74,6 +77,7 @@ impl SimConfig {
     /// Draws the settings. The order of the draws is part of what a seed means.
     pub fn from_seed(seed: u64) -> SimConfig {
         let has_lasting_faults = rng(seed, stream::HAS_LASTING_FAULTS).random_ratio(1, 4);
+        let has_revisions = rng(seed, stream::HAS_REVISIONS).random_ratio(4, 5);
         let autopilot = autopilot_times(&mut rng(seed, stream::AUTOPILOT_CONFIG));
         let disk_rng = &mut rng(seed, stream::DISK_CONFIG);
         let has_blinks = disk_rng.random_ratio(1, 4);
@@ -135,6 +139,7 @@ impl SimConfig {
             has_lasting_faults,
             has_blinks,
             autopilot,
+            has_revisions,
             think_time,
             policy,
         }

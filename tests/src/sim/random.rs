@@ -24,6 +24,7 @@ pub mod stream {
     pub const BLINKS: u64 = 44;
     pub const BLINK_CHECK: u64 = 45;
     pub const FAULTY_MINORITY: u64 = 46;
+    pub const HAS_REVISIONS: u64 = 47;
 
     pub fn watcher(number: u64) -> u64 {
         20 + number

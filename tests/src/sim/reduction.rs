@@ -32,6 +32,9 @@ pub struct Reduction {
     /// Leave the autopilot off
     #[arg(long)]
     pub no_autopilot: bool,
+    /// Pay with `settle` from accounts in the ledger
+    #[arg(long)]
+    pub no_revisions: bool,
 }
 
 impl Reduction {
@@ -46,6 +49,7 @@ impl Reduction {
         }
         config.has_lasting_faults &= !self.no_lasting;
         config.autopilot = config.autopilot.filter(|_| !self.no_autopilot);
+        config.has_revisions &= !self.no_revisions;
         if self.calm {
             config.network = NetworkConfig { delay: config.network.delay, ..NetworkConfig::default() };
         }
@@ -83,6 +87,9 @@ impl Reduction {
         if config.autopilot.is_some() {
             steps.push(Reduction { no_autopilot: true, ..self.clone() });
         }
+        if config.has_revisions {
+            steps.push(Reduction { no_revisions: true, ..self.clone() });
+        }
         steps
     }
 }
@@ -111,6 +118,9 @@ impl fmt::Display for Reduction {
         }
         if self.no_autopilot {
             f.write_str(" --no-autopilot")?;
+        }
+        if self.no_revisions {
+            f.write_str(" --no-revisions")?;
         }
         Ok(())
     }

@@ -25,6 +25,7 @@ pub use autopilot::AutopilotReport;
 pub use liveness::Liveness;
 pub use split_change::{Fate, SplitChange};
 
+use crate::bills::Cases;
 use crate::corruption::memory_folder;
 use crate::note;
 use crate::sim::checker::digests::Digests;
@@ -87,6 +88,8 @@ pub struct SimReport {
     pub full_trace: Option<String>,
     /// Transactions that the log decided.
     pub transactions: u64,
+    /// What the payments have done.
+    pub cases: Cases,
     /// Reads that were answered.
     pub reads: u64,
     /// Transactions with an unknown outcome at least once.
@@ -209,11 +212,13 @@ async fn simulate(
     let coverage = Coverage::default();
     let net = Net::new(seed, &coverage);
     let (nodes, events, power_cuts) = SimNodes::new(&scheduler, &net, &trace, &coverage, &config, folder);
+    let workload =
+        if config.has_revisions { Workload::with_revisions(seed) } else { Workload::with_settle(seed) };
     let clients = Arc::new(SimClients {
         nodes: nodes.clone(),
         net: net.clone(),
         trace: trace.clone(),
-        workload: Mutex::new(Workload::new(seed)),
+        workload: Mutex::new(workload),
         stopped: AtomicBool::new(false),
     });
     let injector = Arc::new(FaultInjector {

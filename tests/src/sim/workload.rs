@@ -6,8 +6,9 @@ use client::v1;
 use ledger::{Answer, Outcome, Policy, Stamp, Transaction};
 use node::wire;
 use rand::RngExt;
+use std::collections::BTreeSet;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
-use workload::{Family, Kind, Mix, Plan, Request, Traffic, TrafficProfile};
+use workload::{Family, Kind, Mix, Plan, Request, Revision, Traffic, TrafficProfile};
 
 const AREAS: [&str; 4] = ["320500", "410100", "370100", "340100"];
 /// The number of families. It is small, so that their transactions conflict.
@@ -15,7 +16,29 @@ const FAMILIES: usize = 6;
 /// The money in each account, and the quota of each relation, in fen.
 const CREDIT_FEN: u64 = 300_000;
 const QUOTA_FEN: u64 = 60_000;
-const MIX: [(Kind, u32); 13] = [
+/// The requests with externally held accounts.
+const REVISION_MIX: [(Kind, u32); 18] = [
+    (Kind::Bill, 24),
+    (Kind::Revise, 14),
+    (Kind::Undo, 6),
+    (Kind::LateRevision, 3),
+    (Kind::RepeatedRevision, 3),
+    (Kind::FundQuota, 20),
+    (Kind::Settle, 3),
+    (Kind::Refund, 2),
+    (Kind::Hold, 2),
+    (Kind::Confirm, 3),
+    (Kind::SetQuota, 1),
+    (Kind::ReduceQuota, 2),
+    (Kind::Release, 1),
+    (Kind::Propose, 5),
+    (Kind::Accept, 5),
+    (Kind::AcceptOffer, 4),
+    (Kind::PayPremium, 1),
+    (Kind::SetPriority, 1),
+];
+/// The requests with accounts in the ledger.
+const SETTLE_MIX: [(Kind, u32); 13] = [
     (Kind::Settle, 34),
     (Kind::Hold, 8),
     (Kind::Confirm, 10),
@@ -37,6 +60,8 @@ const INVALID_ONE_IN: u32 = 20;
 #[derive(Debug)]
 pub struct Workload {
     traffic: Traffic,
+    /// True if bills are sent as revisions, and accounts are held externally.
+    has_revisions: bool,
     issued: u64,
 }
 
@@ -51,17 +76,28 @@ pub fn to_ledger_transaction(transaction: &v1::Transaction) -> Transaction {
 }
 
 impl Workload {
-    pub fn new(seed: u64) -> Workload {
+    /// Revisions with externally held accounts. They need the newest rules.
+    pub fn with_revisions(seed: u64) -> Workload {
+        Workload { has_revisions: true, ..Workload::new(seed, &REVISION_MIX) }
+    }
+
+    /// `settle` with accounts in the ledger, which the first rules know too.
+    pub fn with_settle(seed: u64) -> Workload {
+        Workload::new(seed, &SETTLE_MIX)
+    }
+
+    fn new(seed: u64, mix: &[(Kind, u32)]) -> Workload {
         let areas = AREAS.to_vec();
         let families = FAMILIES;
         let plan = Plan { areas, families, credit: CREDIT_FEN, quota: QUOTA_FEN, account_ratio: 0.5, seed };
         let profile = TrafficProfile {
-            mix: Mix(MIX.to_vec()),
+            mix: Mix(mix.to_vec()),
             max_amount: 80_000,
             all_or_nothing_ratio: 0.25,
             unusual_ratio: 0.4,
         };
-        Workload { traffic: Traffic::new(plan.families().into(), profile, seed), issued: 0 }
+        let traffic = Traffic::new(plan.families().into(), profile, seed);
+        Workload { traffic, has_revisions: false, issued: 0 }
     }
 
     /// The transaction of a request, with a new id.
@@ -75,9 +111,16 @@ impl Workload {
         let cluster = wire::cluster_to_proto(cluster);
         let policy = Some(wire::policy_to_proto(policy));
         let genesis = workload::begin(v1::Genesis { cluster, policy }, &AREAS, system_time(opening));
-        let people =
-            self.traffic.families.iter().flat_map(|family| family.enrol(CREDIT_FEN, system_time(now)));
-        genesis.into_iter().chain(people).collect()
+        let external_areas: &[&str] = if self.has_revisions { &AREAS } else { &[] };
+        let enrol = |family: &Family| family.enrol_beside(external_areas, CREDIT_FEN, system_time(now));
+        genesis.into_iter().chain(self.traffic.families.iter().flat_map(enrol)).collect()
+    }
+
+    /// Lets each province choose who keeps its accounts, as the newest rules demand.
+    pub fn choose_keeping(&self) -> Vec<Request> {
+        let provinces: BTreeSet<&str> = AREAS.iter().map(|area| &area[..2]).collect();
+        let choose = if self.has_revisions { workload::hold_externally } else { workload::keep_in_ledger };
+        provinces.into_iter().map(choose).collect()
     }
 
     /// Proposes the relations of all families.
@@ -85,9 +128,10 @@ impl Workload {
         self.traffic.families.iter().map(Family::propose).collect()
     }
 
-    /// Accepts the proposed relations, and sets their quotas.
+    /// Accepts the proposed relations, and sets or funds their quotas.
     pub fn accept(&self) -> Vec<Request> {
-        self.traffic.families.iter().flat_map(|family| family.accept(QUOTA_FEN)).collect()
+        let accept = if self.has_revisions { Family::accept_and_fund } else { Family::accept };
+        self.traffic.families.iter().flat_map(|family| accept(family, QUOTA_FEN)).collect()
     }
 
     /// The next random transaction.
@@ -104,7 +148,12 @@ impl Workload {
     /// A small payment at a pharmacy.
     pub fn payment(&mut self, now: Stamp) -> v1::Transaction {
         let Family { beneficiary, area, .. } = &self.traffic.families[0];
-        let request = workload::settle(beneficiary, &workload::pharmacy(area), 1);
+        let pharmacy = workload::pharmacy(area);
+        let request = if self.has_revisions {
+            Revision::first(beneficiary, pharmacy, format!("L{}", self.issued), 1).into_request()
+        } else {
+            workload::settle(beneficiary, &pharmacy, 1)
+        };
         self.transaction(now, request)
     }
 
@@ -128,10 +177,4 @@ impl Workload {
             _ => person(beneficiary),
         }
     }
-}
-
-/// Lets the ledger keep all accounts, once the newest rules demand a choice.
-pub fn keep_in_ledger() -> Vec<Request> {
-    let provinces: std::collections::BTreeSet<&str> = AREAS.iter().map(|area| &area[..2]).collect();
-    provinces.into_iter().map(workload::keep_in_ledger).collect()
 }

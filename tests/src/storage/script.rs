@@ -35,7 +35,7 @@ impl Script {
     /// Creates a log with so many entries.
     pub fn random(entries: u64, rng: &mut SmallRng) -> Script {
         let mut reference = State::new();
-        let mut workload = Workload::new(rng.random());
+        let mut workload = Workload::with_settle(rng.random());
         let step = |batch, answers, reference: &State| {
             let digest = reference.digest;
             let content = content_digest(reference);
@@ -53,7 +53,7 @@ impl Script {
                 _ if index == entries / 2 => {
                     let level = v1::ActivateRules { level: ledger::level::LATEST.into() };
                     let activation = (Caller::National, v1::transaction::Call::ActivateRules(level));
-                    let requests = [activation].into_iter().chain(crate::sim::workload::keep_in_ledger());
+                    let requests = [activation].into_iter().chain(workload.choose_keeping());
                     requests.map(|request| workload.transaction(stamp, request)).collect()
                 }
                 _ => (0..rng.random_range(1..12)).map(|_| workload.next(stamp)).collect(),

@@ -2,6 +2,7 @@
 //! log: the clients' history, the watchers' streams and every node must agree with it.
 
 use super::{MAX_VIOLATIONS_PER_CHECK, SimReport, Simulation};
+use crate::bills::BillChecker;
 use crate::note;
 use crate::read_values::ReadValueChecker;
 use crate::replay::{content_digest, replay};
@@ -67,6 +68,8 @@ impl Simulation {
         findings.add("reference ledger", reference.violations);
         findings.add("reads", reads.violations);
         check_history(&history, &entries, &mut findings);
+        let bills = BillChecker::new(&entries);
+        findings.add("bills", bills.check(&reference.state));
         findings.add("audit", audits.violations);
         findings.add("audit", audit::check("the reference ledger", &reference.state));
         findings.add("digests", digests.check());
@@ -88,6 +91,7 @@ impl Simulation {
         let unknown = history.ops.iter().filter(|op| op.attempts.iter().any(is_unknown));
         SimReport {
             transactions: log.values().map(|record| record.answers.len() as u64).sum(),
+            cases: bills.cases,
             reads: history.reads.len() as u64,
             unknown: unknown.count() as u64,
             digests: digests.count() as u64,
