@@ -17,10 +17,13 @@ use i18n::message;
 use std::time::{Duration, Instant, SystemTime};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
-use tokio::time::{sleep, sleep_until};
+use tokio::time::{MissedTickBehavior, interval, sleep, sleep_until};
 
 /// The capacity of the queue of pages that wait for the store.
 const MAX_QUEUED_PAGES: usize = 4;
+/// The shortest time between two pages of a busy feed. Each page costs a call to the node and a turn of the loop, so the
+/// entries of this time share them.
+const PAGE_INTERVAL: Duration = Duration::from_millis(20);
 /// The wait after an error of the ledger.
 const LEDGER_BACKOFF: Duration = Duration::from_millis(500);
 /// The shortest time for which a job that gets no answer keeps its connection. It limits the attempts at a book that is
@@ -130,7 +133,10 @@ impl Bridge {
     async fn read_feed(self, from: u64, ledger_id: String, queue: mpsc::Sender<Result<Delivery>>) {
         // After a restore, the nodes with the earlier feed never come back.
         let mut feed = self.ledger.client.feed(Some(from)).skipping_unreachable_nodes();
+        let mut pace = interval(PAGE_INTERVAL);
+        pace.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
+            pace.tick().await;
             let delivery = match feed.next().await {
                 Ok(page) if page.events.is_empty() => Ok(Delivery::Page(page)),
                 // The feed may have moved to a node of another ledger.
