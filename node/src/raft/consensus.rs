@@ -61,7 +61,7 @@ use tokio::time::Instant;
 use vote_floor::VoteFloor;
 
 /// The maximum number of entries that openraft puts into one append request, or one write to the log.
-const MAX_ENTRIES_PER_APPEND: u64 = 64;
+pub(super) const MAX_ENTRIES_PER_APPEND: u64 = 64;
 /// A disk whose sync takes longer than this hangs. The leader must not count on such a node.
 const MAX_SYNC_TIME: Duration = Duration::from_secs(5);
 /// The pause between two looks at openraft's metrics, which change several times with each entry.
@@ -203,9 +203,9 @@ impl Consensus {
     ) -> Result<Consensus, Fault> {
         let config = settings.to_openraft()?;
         let mut log = log.with_group_commit();
+        let network = NetworkFactory::new(pool.clone(), applied.subscribe());
         let machine = StateMachine::new(state.clone(), applied, pool.clone());
         log.prefetcher = Arc::downgrade(&machine.prefetcher);
-        let network = NetworkFactory::new(pool.clone());
         let raft = Raft::new(node, Arc::new(config), network, log.clone(), machine)
             .await
             .map_err(|error| root_cause(&log, &state, &error))?;

@@ -24,6 +24,7 @@
 //! | [`consensus`] | Start here: elections, leases, read index, step-down, membership, compaction, clocks. |
 //! | [`log`] | The Raft log and the hard state (whom this node has voted for) on disk, also if it is damaged. |
 //! | [`network`] | Replication with flow control, requests for votes, and snapshot transfer. |
+//! | `pacing` | Sends entries in batches to the followers that no commit waits for. |
 //! | [`transport`] | The connections to the peers. |
 //! | [`state_machine`] | Applies committed entries to the ledger. |
 //! | `log_repair` | Decides what a damaged log must contain, and fetches the lost entries from peers. |
@@ -46,6 +47,7 @@ pub(crate) mod log_repair;
 mod memberships;
 mod message;
 pub mod network;
+mod pacing;
 mod peer_repair;
 mod prefetch;
 pub(crate) mod promises;

@@ -37,6 +37,7 @@ use response::{RpcError, await_response, check_term, decode_append_response, fai
 use state::Snapshot;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::watch;
 
 /// The timeout for opening a stream.
 const OPEN_TIMEOUT: Duration = Duration::from_secs(5);
@@ -47,12 +48,13 @@ pub(super) const VOTE_TIMEOUT: Duration = Duration::from_secs(20);
 /// Creates the connection to a peer for openraft.
 pub struct NetworkFactory {
     pool: Arc<ConnectionPool>,
+    applied: watch::Receiver<u64>,
 }
 
 impl NetworkFactory {
-    /// Creates a factory that uses the connections of `pool`.
-    pub fn new(pool: Arc<ConnectionPool>) -> NetworkFactory {
-        NetworkFactory { pool }
+    /// Creates a factory that uses the connections of `pool`. `applied` is this node's last applied index.
+    pub fn new(pool: Arc<ConnectionPool>, applied: watch::Receiver<u64>) -> NetworkFactory {
+        NetworkFactory { pool, applied }
     }
 }
 
@@ -60,8 +62,14 @@ impl RaftNetworkFactory<TypeConfig> for NetworkFactory {
     type Network = PeerNetwork;
 
     async fn new_client(&mut self, to: NodeId, member: &Member) -> PeerNetwork {
-        let window = Arc::default();
-        PeerNetwork { pool: self.pool.clone(), to, member: member.clone(), window, is_for_heartbeats: false }
+        PeerNetwork {
+            pool: self.pool.clone(),
+            applied: self.applied.clone(),
+            to,
+            member: member.clone(),
+            window: Arc::default(),
+            is_for_heartbeats: false,
+        }
     }
 
     async fn new_heartbeat_client(&mut self, to: NodeId, member: &Member) -> PeerNetwork {
@@ -72,6 +80,7 @@ impl RaftNetworkFactory<TypeConfig> for NetworkFactory {
 /// openraft's connection to one peer.
 pub struct PeerNetwork {
     pool: Arc<ConnectionPool>,
+    applied: watch::Receiver<u64>,
     to: NodeId,
     member: Member,
     window: Arc<SendWindow>,
@@ -180,7 +189,8 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
                 return Ok(nothing);
             };
             let vote = first.vote;
-            let requests = encode_requests(first, input, self.header(), self.window.clone());
+            let mut pace = self.pool.paces.begin(self.to, self.applied.clone());
+            let requests = encode_requests(first, input, self.header(), &pace, self.window.clone());
             let (mut pump, body) = SendPump::new(requests);
             let responses =
                 pump.drive_while(await_response(OPEN_TIMEOUT, client.append_stream(body))).await?;
@@ -189,6 +199,9 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
             let replies: BoxStream<'_, _> = Box::pin(replies.map(move |reply| {
                 let reply = reply?;
                 self.record_ack(&reply, &vote);
+                if let AppendResponseBody::Matched(Some(last)) = &reply {
+                    pace.acknowledge(last.index);
+                }
                 Ok(reply.into_result())
             }));
             Ok(replies)
@@ -323,7 +336,8 @@ mod tests {
     }
 
     fn factory(transport: Arc<dyn Transport>) -> NetworkFactory {
-        NetworkFactory::new(Arc::new(ConnectionPool::new(1, [0; 16], None).with_transport(transport)))
+        let pool = ConnectionPool::new(1, [0; 16], None).with_transport(transport);
+        NetworkFactory::new(Arc::new(pool), watch::channel(0).1)
     }
 
     async fn link(transport: Arc<dyn Transport>) -> PeerNetwork {

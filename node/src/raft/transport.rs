@@ -14,6 +14,7 @@ mod transfers;
 
 pub(super) use transfers::{OutgoingSnapshot, SnapshotForm};
 
+use super::pacing::Paces;
 use super::promises::Promises;
 use super::types::{Instance, Member, NodeId, TypeConfig};
 use crate::trust::certificate::Certificate;
@@ -170,6 +171,8 @@ pub struct ConnectionPool {
     instance: Instance,
     /// Promises that peers made to this node.
     pub(super) promises: Promises,
+    /// The followers that get their entries at once.
+    pub(super) paces: Paces,
     /// This node's open requests for votes.
     pub(super) vote_calls: OpenCalls,
     /// The snapshots and entries that other nodes are receiving from this node.

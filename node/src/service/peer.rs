@@ -418,7 +418,7 @@ impl pb::peer_server::Peer for PeerService {
             index: NO_READ_INDEX,
             leader: UNKNOWN_LEADER,
         };
-        match self.shared.consensus.read_index().await {
+        match self.shared.consensus.read_index_for(sender.node).await {
             Ok(index) => reply.index = index,
             Err(not_leader) => reply.leader = not_leader.leader.map_or(UNKNOWN_LEADER, |(node, _)| node),
         }

@@ -1,15 +1,16 @@
 //! Log replication: the pipelined stream of append requests to one follower, and its responses.
 //!
 //! ```text
-//! openraft ──► coalesce_commits ──► StreamEncoder ──► SendPump ──► connection
-//!                                        ▲                             │
-//!                                    SendWindow ◄── decode_responses ◄─┘
+//! openraft ──► coalesce_commits ──► Pace ──► StreamEncoder ──► SendPump ──► connection
+//!                                                 ▲                             │
+//!                                             SendWindow ◄── decode_responses ◄─┘
 //! ```
 
 use super::flow_control::SendWindow;
 use super::response::{RpcError, decode_append_response, unreachable};
 use crate::raft::entry_format::entry_size;
 use crate::raft::message::{AppendResponseBody, encode_append};
+use crate::raft::pacing::Pace;
 use crate::raft::types::{Entry, TypeConfig};
 use bytes::Bytes;
 use futures::future::{BoxFuture, Fuse};
@@ -55,6 +56,7 @@ pub(super) fn encode_requests<S>(
     first: AppendEntriesRequest<TypeConfig>,
     input: S,
     header: Option<PeerHeader>,
+    pace: &Pace,
     window: Arc<SendWindow>,
 ) -> impl Stream<Item = AppendStreamRequest> + Send + use<S>
 where
@@ -62,7 +64,7 @@ where
 {
     window.reset();
     let input = futures::stream::once(std::future::ready(first)).chain(input).boxed();
-    let input = coalesce_commits(input).fuse().boxed();
+    let input = pace.apply_to(coalesce_commits(input).boxed()).fuse().boxed();
     // openraft begins no other stream until the follower has ended this one. So the end needs an answer in time, too.
     let end = futures::stream::once(window.clone().reserve_end()).filter_map(|()| std::future::ready(None));
     let encoder = StreamEncoder { input, pending: VecDeque::new(), is_first: true, window };
