@@ -98,6 +98,14 @@ pub struct BenchArgs {
     output: Output,
 }
 
+impl BenchArgs {
+    /// The number of concurrent callers.
+    pub fn callers(&self) -> usize {
+        let has_batches = self.batch > 1 || self.mode == Some(Mode::Batch);
+        self.clients.map_or(if has_batches { DEFAULT_BATCH_CLIENTS } else { DEFAULT_CLIENTS }, usize::from)
+    }
+}
+
 /// Runs the command.
 pub async fn run(args: BenchArgs) -> Result<Exit> {
     unless_interrupted(measure(args)).await
@@ -148,8 +156,7 @@ async fn measure(args: BenchArgs) -> Result<Exit> {
         (None, 1) => Mode::Stream,
         (None, _) => Mode::Batch,
     };
-    let default_clients = if mode == Mode::Batch { DEFAULT_BATCH_CLIENTS } else { DEFAULT_CLIENTS };
-    let clients = args.clients.map_or(default_clients, usize::from);
+    let clients = args.callers();
     let seed = args.seed.unwrap_or_else(|| uuid::Uuid::now_v7().as_u128() as u64);
 
     // Declared in this order: the children are dropped before their directory is removed.

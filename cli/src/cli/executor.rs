@@ -12,7 +12,15 @@ pub fn block_on<T, E>(command: impl Future<Output = Result<T, E>>) -> anyhow::Re
 where
     anyhow::Error: From<E>,
 {
-    with_threads(1, command)
+    with_threads(cores(), command)
+}
+
+/// Runs a command with so many concurrent callers. Threads without a caller would only be woken in vain.
+pub fn block_on_callers<T>(
+    callers: usize,
+    command: impl Future<Output = anyhow::Result<T>>,
+) -> anyhow::Result<T> {
+    with_threads::<T, anyhow::Error>(cores().min(callers), command)
 }
 
 /// Runs a node on a new runtime.
@@ -20,21 +28,24 @@ pub fn block_on_node<T, E>(node: impl Future<Output = Result<T, E>>) -> anyhow::
 where
     anyhow::Error: From<E>,
 {
-    with_threads(MIN_NODE_THREADS, node)
+    with_threads(cores().max(MIN_NODE_THREADS), node)
 }
 
-fn with_threads<T, E>(min_threads: usize, command: impl Future<Output = Result<T, E>>) -> anyhow::Result<T>
+fn cores() -> usize {
+    std::thread::available_parallelism().map_or(1, usize::from)
+}
+
+fn with_threads<T, E>(threads: usize, command: impl Future<Output = Result<T, E>>) -> anyhow::Result<T>
 where
     anyhow::Error: From<E>,
 {
     let mut result = None;
-    run_to_end(min_threads, Box::pin(async { result = Some(command.await) }))?;
+    run_to_end(threads, Box::pin(async { result = Some(command.await) }))?;
     Ok(result.expect("the command has ended")?)
 }
 
 /// The future is boxed, so that the runtime is not compiled again for each command.
-fn run_to_end(min_threads: usize, command: LocalBoxFuture<'_, ()>) -> std::io::Result<()> {
-    let threads = std::thread::available_parallelism().map_or(1, usize::from).max(min_threads);
+fn run_to_end(threads: usize, command: LocalBoxFuture<'_, ()>) -> std::io::Result<()> {
     let runtime = Builder::new_multi_thread().worker_threads(threads).enable_all().build()?;
     runtime.block_on(command);
     // Remaining tasks can be dropped, because everything acknowledged is on disk.
