@@ -13,7 +13,7 @@ trap 'pkill -KILL -f "$folder/" || true; rm -rf "$folder"' EXIT
 
 start_postgres() {
   initdb --auth trust "$folder/pg0"
-  printf '%s\n' "max_connections = 200" "shared_buffers = 512MB" "unix_socket_directories = ''" \
+  printf '%s\n' "max_connections = 300" "shared_buffers = 512MB" "unix_socket_directories = ''" \
     "synchronous_standby_names = 'ANY 1 (*)'" >>"$folder/pg0/postgresql.conf"
   for replica in 0 1 2; do
     [ $replica = 0 ] || pg_basebackup --checkpoint fast --write-recovery-conf --pgdata "$folder/pg$replica"
@@ -31,29 +31,39 @@ UPDATE account SET fen = account.fen + CASE id WHEN payer THEN -new.fen ELSE new
 END
 } >/dev/null
 
-throughput() { # clients
-  local ours theirs
-  ours=$("$GONGJI" bench --dir "$folder" --mix settle=70,refund=20,set_quota=10 --mode unary --clients "$1" --seconds $seconds 2>&1 | awk '/^per second/ { print $3 }')
-  theirs=$(pgbench --no-vacuum --protocol prepared --client "$1" --time $seconds --file "$folder/pay.sql" | awk '/^tps/ { print int($3) }')
-  echo "transactions a second, $1 clients: gongji $ours, PostgreSQL $theirs"
+gongji_throughput() { # options...
+  "$GONGJI" bench --dir "$folder" "$@" 2>&1 | awk '/^per second/ { print $3 }'
 }
 
-# Each system's own benchmark sends its largest batches from eight clients.
-batch_throughput() {
-  local ours theirs replica file processes=() addresses=--addresses=25460,25461,25462
-  ours=$("$GONGJI" bench --dir "$folder" --mix settle=70,refund=20,set_quota=10 --batch 8190 --seconds 10 2>&1 | awk '/^per second/ { print $3 }')
+postgres_throughput() { # clients
+  pgbench --no-vacuum --protocol prepared --client "$1" --time $seconds --file "$folder/pay.sql" | awk '/^tps/ { print int($3) }'
+}
+
+tigerbeetle_throughput() { # batch, clients
+  local replica file processes=() addresses=--addresses=25460,25461,25462
   for replica in 0 1 2; do
     file=$folder/$replica.tigerbeetle
     "$TIGERBEETLE" format --cluster=0 --replica-count=3 --replica=$replica "$file"
     "$TIGERBEETLE" start $addresses --cache-grid=512MiB "$file" &
     processes+=($!)
   done >"$folder/tigerbeetle.log" 2>&1
-  theirs=$("$TIGERBEETLE" benchmark $addresses --clients="$1" --transfer-batch-count=8189 --transfer-count=2000000 2>&1 |
-    awk '/^load accepted/ { print $4 }')
+  "$TIGERBEETLE" benchmark $addresses --clients="$2" --transfer-batch-count="$1" \
+    --transfer-count=$(($1 < 1000 ? 200000 : 1000000)) 2>&1 | awk '/^load accepted/ { print $4 }'
   kill "${processes[@]}"
   wait "${processes[@]}" || true
   rm "$folder"/*.tigerbeetle
-  echo "transactions a second, largest batches: gongji $ours, TigerBeetle $theirs with --clients=$1"
+}
+
+throughput() { # clients, mode
+  echo "transactions a second, $1 clients, $2: gongji $(gongji_throughput --clients "$1" --mode "$2" --seconds $seconds)," \
+    "PostgreSQL $(postgres_throughput "$1")"
+}
+
+# Each system's own benchmark sends the batches. The largest one of TigerBeetle has 8189 transfers.
+batch_throughput() { # batch
+  local theirs=$(($1 < 8189 ? $1 : 8189))
+  echo "transactions a second, batches of $1: gongji $(gongji_throughput --batch "$1" --seconds 8)," \
+    "TigerBeetle $(tigerbeetle_throughput $theirs 1) with one client, $(tigerbeetle_throughput $theirs 8) with eight"
 }
 
 # Prints the milliseconds from a signal until a write succeeds. Each attempt has a quarter of a second.
@@ -95,9 +105,10 @@ etcd_failover() { # signal
 
 start_postgres
 for _ in $(seq "${1:-3}"); do
-  throughput 1
-  throughput 128
-  [ -z "${TIGERBEETLE:-}" ] || for clients in 1 8; do batch_throughput $clients; done
+  throughput 1 unary
+  throughput 256 unary
+  throughput 256 stream
+  [ -z "${TIGERBEETLE:-}" ] || for batch in 100 1000 8190; do batch_throughput $batch; done
   echo "failover after a crash, ms: gongji $(gongji_failover KILL), etcd $(etcd_failover KILL)"
   echo "failover from a frozen leader, ms: gongji $(gongji_failover STOP), etcd $(etcd_failover STOP)"
 done
