@@ -13,7 +13,7 @@ ${command/URL/file://$PWD} --root "$folder" "$@"
 cd "$folder"
 bin/gongji demo --lang en >said.txt &
 demo=$!
-until line=$(grep --max-count=1 --no-messages ' send settle ' said.txt); do
+until line=$(grep --max-count=1 --no-messages ' send revise-bill ' said.txt); do
   kill -0 "$demo" || { demo=; tail said.txt; exit 1; }
   sleep 0.2
 done

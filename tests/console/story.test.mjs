@@ -196,7 +196,7 @@ test('cash is called cash, and money goes back the way it came', async () => {
 
 test("the terminal's line pays again and again, and each payment is in the book and in the month's clearing", async () => {
   const { wrong, close, newest, fen, picture } = await begin('en', 1280);
-  const line = String(/^ *(.* send settle .* --amount) 20$/m.exec(demo.said)?.[1]), owed = await fen('.month .fact b');
+  const line = String(/^ *(.* send revise-bill .* --amount) 20$/m.exec(demo.said)?.[1]), owed = await fen('.month .fact b');
   for (const [typed, amount, frozen] of [['20', '20.00', '1,980.00'], ['20', '20.00', '1,960.00'], ['7.5', '7.50', '1,952.50']]) {
     const answer = execSync(`${line} ${typed}`, { cwd: '/', env: { PATH: process.env.PATH }, encoding: 'utf8' });
     console.log(answer);

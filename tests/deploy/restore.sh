@@ -30,7 +30,7 @@ export RELATION
 follow 11 'gongji send set-quota'
 wait_for has_quota 500000
 follow 32 'gongji send register-institution'
-follow 32 'gongji send settle'
+follow 32 'gongji send revise-bill'
 echo first >paid
 [ "$(wc -l <commands)" -le 18 ] || fail "it has taken $(wc -l <commands) commands"
 pay 4

@@ -216,12 +216,12 @@ fn a_cluster_is_formed_and_restored_from_the_chinese_pages() {
             site.follow(machine, block).await;
         }
         site.sh(OFFICE, &blocks("catch-up", "补录步骤", "sh").concat());
-        let settle =
-            paying[1].lines().find(|line| line.starts_with("gongji send settle")).expect("the payment");
+        let bill =
+            paying[1].lines().find(|line| line.starts_with("gongji send revise-bill")).expect("the payment");
         let father = &paid["beneficiary"];
         let request_id = &paid["request_id"];
         let again =
-            format!("father={father}; {settle} --request-id {request_id} --addr 10.0.41.1:7701 -o json");
+            format!("father={father}; {bill} --request-id {request_id} --addr 10.0.41.1:7701 -o json");
         let again = site.sh(OFFICE, &again);
         assert!(again.contains(r#""repeated":true"#), "{again}");
     });

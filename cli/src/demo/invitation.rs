@@ -26,9 +26,9 @@ pub fn print(cluster: &Cluster, family: &Family, page: &str, links: &[String], n
     narrator.heading(&tr!(
         "Pay as the hospital, in another terminal. The page shows it in Jiangsu's book and in this month's clearing:"
     ));
-    // Drills spare the first node.
+    // Drills spare the first node. Each run of the line has a new bill number, and so pays again.
     narrator.line(format!(
-        "{} send settle --addr {} --certs {} --beneficiary {} --amount 20",
+        "{} send revise-bill --addr {} --certs {} --bill B$(date +%s%N) --revision 1 --beneficiary {} --amount 20",
         program(),
         cluster.address(0),
         shell_word(&HOSPITAL.certs(cluster)),
