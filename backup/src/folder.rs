@@ -2,7 +2,7 @@
 
 use files::{PartialFile, folder_of, io_error, with_suffix};
 use operator::show;
-use runtime::CliError;
+use runtime::{CliError, Exit};
 use rustix::fs::{AtFlags, CWD, Timespec, Timestamps, UTIME_NOW, utimensat};
 use std::fs::{self, File};
 use std::io;
@@ -22,6 +22,15 @@ impl LockedFile {
         part.unlock()?;
         Ok(LockedFile { part, _lock: lock })
     }
+}
+
+/// Fails if the folder is missing, as when its disk is not mounted.
+pub(crate) fn check_exists(out: &Path) -> Result<(), CliError> {
+    if out.is_dir() {
+        return Ok(());
+    }
+    let error = CliError::new(Exit::InputOutput, tr!("there is no folder {place}", out.display()));
+    Err(error.next(tr!("mount its disk, or make the folder")))
 }
 
 /// Updates the modification time of a file that is still needed. Old backups are deleted by the time of their files.

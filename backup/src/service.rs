@@ -4,6 +4,7 @@
 //! is archived meanwhile, because that can take hours. A run succeeds only if the folder restores up to its start, and
 //! then tells the cluster so.
 
+use crate::folder::check_exists;
 use crate::nodes::try_each_node;
 use crate::prune::{Retention, prune, remove_remains};
 use crate::replaced::{schedule_path, successor};
@@ -55,10 +56,7 @@ struct Service<'a> {
 
 pub(crate) async fn run(args: &RunArgs) -> Result<(), Error> {
     let RunArgs { nodes, out, .. } = args;
-    if !out.is_dir() {
-        let error = CliError::new(Exit::InputOutput, tr!("there is no folder {place}", out.display()));
-        return Err(error.next(tr!("mount its disk, or make the folder")).into());
-    }
+    check_exists(out)?;
     remove_remains(out);
     let _lock = PartialFile::create(out.join("run.lock"))?;
     let node = connect(nodes, Purpose::Operate).await?;

@@ -1,6 +1,8 @@
 //! `gongji backup test`: the test restore of each full backup. It can take more than a day, so it is a job of its own, which
 //! tells the service of its result by a file.
 
+use crate::folder::check_exists;
+use crate::integrity::keep_if_intact;
 use crate::replaced::schedule_path;
 use crate::schedule::{DAY_MS, Schedule};
 use crate::verify::test_restore;
@@ -45,6 +47,7 @@ impl Tested {
 
 /// Tests the last full backup that the service has taken, unless it has passed already.
 pub fn test(out: &Path) -> Result<(), CliError> {
+    check_exists(out)?;
     let _lock = PartialFile::create(out.join("test.lock"))?;
     let schedule = |head: &BackupHead| Schedule::read(&schedule_path(out, &head.cluster));
     let backups = BackupFolder::list(out).map_err(from_fault)?.backups.into_iter();
@@ -71,7 +74,9 @@ pub fn test(out: &Path) -> Result<(), CliError> {
         Err(_) => Tested { has_failed: true, ..tested },
     };
     let written = files::replace(&file, &serde_json::to_string(&tested).expect("it has only numbers"));
-    result.and(written)
+    // The service does not read a file again while its size and time stay the same. It replaces one that was set aside.
+    let checked = if result.is_err() { keep_if_intact(&plan.path).map(drop) } else { Ok(()) };
+    result.and(written).and(checked)
 }
 
 #[cfg(test)]

@@ -172,6 +172,27 @@ async fn a_full_backup_waits_for_no_test_restore_and_one_without_is_reported_and
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_backup_that_its_test_restore_finds_damaged_is_replaced_by_the_next_run() {
+    let mut service = Service::new(1).await;
+    service.run(Duration::ZERO, "35").await;
+    // A bit that rots changes neither the size nor the time of its file.
+    let path = files(&service.folder, "backup").remove(0);
+    let modified = path.metadata().and_then(|file| file.modified()).expect("a time");
+    let mut bytes = fs::read(&path).expect("it is there");
+    let middle = bytes.len() / 2;
+    bytes[middle] ^= 1;
+    fs::write(&path, bytes).expect("written");
+    fs::File::open(&path).and_then(|file| file.set_modified(modified)).expect("the old time");
+
+    gongji(["backup", "test", "--out", text(&service.folder)]).await.failed(8, "");
+    let index = service.run(Duration::from_secs(60), "35").await;
+    service.verify(index).await.done("invariants hold");
+    service.test().await;
+    let absent = service.folder.join("absent");
+    assert!(gongji(["backup", "test", "--out", text(&absent)]).await.err.contains("there is no folder"));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_stalled_service_is_reported_although_that_of_a_province_works() {
     let mut service = Service::new(1).await;
     service.run(Duration::ZERO, "35").await;
