@@ -1,6 +1,6 @@
 //! Bills as their issuers see them. An issuer numbers its revisions itself, so none of them waits for an answer.
 
-use crate::traffic::remember;
+use crate::sample::remember;
 use crate::{Request, yuan};
 use client::Caller;
 use client::v1::{self, transaction::Call};

@@ -5,6 +5,7 @@
 //! tests share them. Everything follows from a seed. Nothing is sent from here, and no clock is read.
 
 mod bills;
+mod sample;
 mod traffic;
 
 pub use bills::Revision;

@@ -1,6 +1,7 @@
 //! The random workload of a country: bills, payments, refunds, holds, and changes of relations and quotas.
 
 use crate::bills::{Bills, Revision};
+use crate::sample::remember;
 use crate::{
     Family, Request, accept, credit, hospital, person, pharmacy, propose, reduce_quota, refund, release,
     set_quota, settle, yuan,
@@ -125,8 +126,6 @@ impl Creation {
     }
 }
 
-/// Payments that are remembered for refunds, and bills for revisions.
-const MAX_PAYMENTS: usize = 1_000;
 /// New relations, holds and offers that are remembered.
 const MAX_RECENT: usize = 16;
 
@@ -328,15 +327,6 @@ impl Traffic {
 pub fn unique_name(rng: &mut SmallRng, now: SystemTime) -> String {
     let millis = now.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis() as u64;
     format!("{millis:x}{:016x}", rng.random::<u64>())
-}
-
-/// Adds an item. Once there are enough, it replaces a random one.
-pub(crate) fn remember<T>(items: &mut Vec<T>, item: T, rng: &mut SmallRng) {
-    if items.len() < MAX_PAYMENTS {
-        items.push(item);
-    } else {
-        items[rng.random_range(0..MAX_PAYMENTS)] = item;
-    }
 }
 
 /// Adds an item at the front, and evicts the oldest beyond [`MAX_RECENT`].
