@@ -35,6 +35,7 @@ pub use proto::v1::Role;
 use super::cluster_events::ClusterEvents;
 use super::log::LogStore;
 use super::network::NetworkFactory;
+use super::pacing::MAX_ENTRIES_PER_APPEND;
 use super::promises::Promise;
 use super::state_machine::{Raft, StateMachine};
 use super::transport::{ConnectionPool, TrafficClass};
@@ -60,8 +61,6 @@ use tokio::sync::{Notify, watch};
 use tokio::time::Instant;
 use vote_floor::VoteFloor;
 
-/// The maximum number of entries that openraft puts into one append request, or one write to the log.
-pub(super) const MAX_ENTRIES_PER_APPEND: u64 = 64;
 /// A disk whose sync takes longer than this hangs. The leader must not count on such a node.
 const MAX_SYNC_TIME: Duration = Duration::from_secs(5);
 /// The pause between two looks at openraft's metrics, which change several times with each entry.

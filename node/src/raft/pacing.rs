@@ -7,7 +7,6 @@
 //! The followers that have committed the last entry are always needed, so a quorum always gets the next one at once. If one
 //! of them fails, the commit waits for the next batch to another, which is needed from then on.
 
-use super::consensus::MAX_ENTRIES_PER_APPEND;
 use super::entry_format::entry_size;
 use super::types::{NodeId, TypeConfig};
 use futures::{Stream, StreamExt};
@@ -18,6 +17,8 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 
+/// The maximum number of entries that openraft puts into one append request, or one write to the log.
+pub(super) const MAX_ENTRIES_PER_APPEND: u64 = 64;
 /// The longest time for which a follower's entries are held back.
 const BATCH_INTERVAL: Duration = Duration::from_millis(10);
 /// The next message follows at once after one of this size, or a follower that lags would never catch up.
