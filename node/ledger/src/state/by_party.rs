@@ -137,18 +137,38 @@ impl State {
         let mut last = Vec::new();
         while last.len() < limit && first < end {
             let start = end.saturating_sub(width).max(first);
-            let window = self.payments.number_of_row(start)..self.payments.number_of_row(end);
-            let found = select(&self.payments_by_party, selection, window, limit + 1);
+            let found = self.select_rows(selection, start..end, limit + 1);
             if found.len() > limit {
                 width /= 2;
-            } else {
-                last.extend(found.into_iter().rev());
-                end = start;
-                width *= 2;
+                continue;
             }
+            end = if found.is_empty() { self.skip_others(selection, first..start, width) } else { start };
+            last.extend(found.into_iter().rev());
+            width *= 2;
         }
         last.truncate(limit);
         last
+    }
+
+    /// Lowers the end of these rows to within `width` of their last selected payment. It reads one key at a time: a
+    /// window that had widened across the payments of others would have far too many once it was past them.
+    fn skip_others(&self, selection: &Selection, rows: Range<usize>, width: usize) -> usize {
+        let Range { mut start, mut end } = rows;
+        let mut step = width;
+        while end - start > width {
+            step = step.saturating_mul(2);
+            let from = end.saturating_sub(step).max(start.midpoint(end));
+            match self.select_rows(selection, from..end, 1).first() {
+                Some(found) => start = found.row_id(),
+                None => end = from,
+            }
+        }
+        end
+    }
+
+    fn select_rows(&self, selection: &Selection, rows: Range<usize>, limit: usize) -> Vec<PaymentNo> {
+        let numbers = self.payments.number_of_row(rows.start)..self.payments.number_of_row(rows.end);
+        select(&self.payments_by_party, selection, numbers, limit)
     }
 
     /// The first selected refunds between two positions, in order.
