@@ -33,6 +33,10 @@ async fn a_platform_finds_its_bills_with_their_payments_and_nobody_elses() {
         format!("{} {} {} {payments:?}", bill.revision, bill.aid, bill.recovered)
     };
     assert_eq!(summary(HOSPITAL, "S/1").await, r#"3 300.00 20.00 ["300.00", "100.00"]"#);
+    let bill = platform.bill(HOSPITAL, "S/1").await.expect("a bill").value;
+    let paying: Vec<&str> = bill.changes.iter().map(|change| change.paying.as_str()).collect();
+    assert_eq!(paying, ["100.00", "300.00", "280.00"]);
+    assert!(bill.payments.iter().all(|payment| payment.revised));
     assert_eq!(summary(HOSPITAL, "S/3").await, "2 0.00 0.00 []");
     assert_eq!(summary("41", "S/1").await, r#"4 400.00 0.00 ["400.00"]"#);
     assert!(matches!(platform.bill("41", "S/2").await, Err(Error::Absent { .. })));
@@ -41,6 +45,27 @@ async fn a_platform_finds_its_bills_with_their_payments_and_nobody_elses() {
             let found = fixture.reader(stranger).bill(issuer, "S/1").await;
             assert!(matches!(found, Err(Error::Rejected { .. })), "{stranger}: {found:?}");
         }
+    }
+    fixture.cluster.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_patients_agency_sees_a_bill_of_another_province_and_the_donors_does_not() {
+    const PHARMACY: &str = "P32010000009";
+    let fixture = Fixture::new().await;
+    let cluster = &fixture.cluster;
+    bind(cluster, yuan("500.00")).await;
+    let jiangsu = cluster.acting_as(Caller::province("32"));
+    cluster.done(jiangsu.register_institution(PHARMACY, pb::InstitutionKind::Pharmacy, "320100", true)).await;
+    let pharmacy = cluster.acting_as(Caller::institution(PHARMACY));
+    cluster.done(pharmacy.revise_bill("F", 1, FATHER, yuan("800.00"))).await;
+
+    let bill = fixture.reader("agency/410100").bill(PHARMACY, "F").await.expect("a bill").value;
+    assert_eq!((bill.asked.as_deref(), bill.changes.len()), (Some("800.00"), 1));
+    // The answer does not tell whether there is such a bill.
+    for (reader, number) in [("agency/320500", "F"), ("agency/410100", "G")] {
+        let found = fixture.reader(reader).bill(PHARMACY, number).await;
+        assert!(matches!(found, Err(Error::Rejected { .. })), "{reader}: {found:?}");
     }
     fixture.cluster.node.shutdown().await;
 }

@@ -70,6 +70,7 @@ const QUERIES: &[(&str, &str, &str)] = &[
     ("ListInstitutions", HENAN, "provinces/41/institutions"),
     ("ListMovements", JIANGSU, "months/MONTH/movements?province=32"),
     ("ListMovements", HENAN, "months/MONTH/movements?area=410100"),
+    ("ListMovements", HENAN, "months/MONTH/movements?province=41&recoveries=true"),
     ("ListObligations", JIANGSU, "months/MONTH/obligations?payer_province=32"),
     ("ListPayments", JIANGSU, "persons/DAUGHTER/payments?side=SIDE_DONOR"),
     ("ListPayments", HENAN, "persons/FATHER/payments?side=SIDE_BENEFICIARY"),

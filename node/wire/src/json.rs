@@ -166,6 +166,11 @@ impl JsonCodec {
             Kind::Message(kind) if kind.full_name() == "google.protobuf.Timestamp" => {
                 "is not a time, such as \"2026-10-03T09:00:00+08:00\"".into()
             }
+            Kind::Uint32 | Kind::Uint64
+                if text.starts_with("out of range") || text.starts_with("number too large") =>
+            {
+                "is too large".into()
+            }
             _ if !text.starts_with("invalid type") => return None,
             Kind::String if !given.is_empty() => {
                 // A number has lost the zeros that an amount needs.

@@ -7410,7 +7410,7 @@ pub struct RetainedMoney {
     /// The relation to which it was refunded: "INDEX-PLACE". Empty for the owner's own part.
     #[prost(string, tag = "1")]
     pub relation: ::prost::alloc::string::String,
-    /// The amount in yuan.
+    /// The amount in yuan, without what later bills have spent of it.
     #[prost(string, tag = "2")]
     pub amount: ::prost::alloc::string::String,
     /// The time at which it is free.
@@ -8516,6 +8516,16 @@ pub struct BillRecord {
     /// Its payments with their refunds, the newest first. They are sought among the patient's last 1000 before the newest.
     #[prost(message, repeated, tag = "4")]
     pub payments: ::prost::alloc::vec::Vec<Payment>,
+    /// The amount of its highest revision, in yuan. Absent if it has none.
+    #[prost(string, optional, tag = "5")]
+    pub asked: ::core::option::Option<::prost::alloc::string::String>,
+    /// The part of `asked` that is above `aid`, in yuan. The ledger does not know who has paid it.
+    #[prost(string, tag = "6")]
+    pub unaided: ::prost::alloc::string::String,
+    /// The transactions that have made its payments and their last 1000 refunds, the oldest first. A revision that has moved
+    /// no money is not among them.
+    #[prost(message, repeated, tag = "7")]
+    pub changes: ::prost::alloc::vec::Vec<BillChange>,
 }
 impl ::prost::Name for BillRecord {
     const NAME: &'static str = "BillRecord";
@@ -8525,6 +8535,29 @@ impl ::prost::Name for BillRecord {
     }
     fn type_url() -> ::prost::alloc::string::String {
         "/gongji.v1.BillRecord".into()
+    }
+}
+/// A transaction that has moved money of a bill.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct BillChange {
+    /// Its id, which is also that of its payment and of its refund: "INDEX-PLACE".
+    #[prost(string, tag = "1")]
+    pub decision: ::prost::alloc::string::String,
+    /// The time.
+    #[prost(message, optional, tag = "2")]
+    pub at: ::core::option::Option<::prost_types::Timestamp>,
+    /// What relatives were paying afterwards, in yuan.
+    #[prost(string, tag = "3")]
+    pub paying: ::prost::alloc::string::String,
+}
+impl ::prost::Name for BillChange {
+    const NAME: &'static str = "BillChange";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.BillChange".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.BillChange".into()
     }
 }
 /// A request for the payments of a person.
@@ -8795,6 +8828,10 @@ pub struct Payment {
     /// the bill is left out, and `cash` is zero.
     #[prost(bool, tag = "39")]
     pub partial: bool,
+    /// True if its bill has revisions, which state only the aid. Then `cash` is what the aid has not covered, and neither it
+    /// nor a refund of it says what the till has done. GetBill has the whole bill. False if `partial`.
+    #[prost(bool, tag = "40")]
+    pub revised: bool,
 }
 impl ::prost::Name for Payment {
     const NAME: &'static str = "Payment";
@@ -9011,6 +9048,9 @@ pub struct ListMovementsRequest {
     /// True to list the money that stays inside one area, too. Such rows come last in their transaction.
     #[prost(bool, tag = "7")]
     pub with_local: bool,
+    /// True to list only the rows with a `file`: the recoveries of the caller's own areas, and their reversals.
+    #[prost(bool, tag = "8")]
+    pub recoveries: bool,
 }
 impl ::prost::Name for ListMovementsRequest {
     const NAME: &'static str = "ListMovementsRequest";
@@ -11405,8 +11445,9 @@ pub struct GetActivityResponse {
     /// see it.
     #[prost(message, repeated, tag = "7")]
     pub flows: ::prost::alloc::vec::Vec<Flow>,
-    /// The latest payments that the viewer may see, the newest first. At most 10,000 payments of the
-    /// ledger are searched for them.
+    /// The latest payments that the viewer may see, the newest first. At most 10,000 payments are searched
+    /// for them. An agency searches those that concerned its areas when they were made, so it finds a person's
+    /// payments from before a move with ListPayments.
     #[prost(message, repeated, tag = "8")]
     pub latest: ::prost::alloc::vec::Vec<Payment>,
     /// The oldest payment that was searched, to continue with `before`. Empty if there are no older ones.
@@ -12767,7 +12808,8 @@ pub mod query_client {
                 .insert(GrpcMethod::new("gongji.v1.Query", "FindPayment"));
             self.inner.unary(req, path, codec).await
         }
-        /// A bill with its last revision, its aid, and the payments behind it.
+        /// A bill with its last revision, its aid, and the payments behind it. It is shown to those who read for
+        /// its issuer, and to those who see all of its payments whole.
         pub async fn get_bill(
             &mut self,
             request: impl tonic::IntoRequest<super::GetBillRequest>,
@@ -13723,7 +13765,8 @@ pub mod query_server {
         > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
-        /// A bill with its last revision, its aid, and the payments behind it.
+        /// A bill with its last revision, its aid, and the payments behind it. It is shown to those who read for
+        /// its issuer, and to those who see all of its payments whole.
         async fn get_bill(
             &self,
             request: tonic::Request<super::GetBillRequest>,

@@ -127,6 +127,12 @@ impl Pages<pb::ListMovementsRequest> {
         self
     }
 
+    /// Keeps only the recoveries of the reader's own areas, and their reversals. A node of 0.6.0 lists all movements.
+    pub fn recoveries(mut self) -> Self {
+        self.question.recoveries = true;
+        self
+    }
+
     /// Keeps only movements with a payer or a payee in this province.
     pub fn province(mut self, province: impl Into<String>) -> Self {
         self.question.province = province.into();

@@ -101,6 +101,15 @@ pub struct MovementPage {
     pub next: Option<Position>,
 }
 
+/// The records whose movements a page has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Sources {
+    /// Payments, refunds and the ends of transfers.
+    All,
+    /// Refunds and their undoings alone.
+    Refunds,
+}
+
 /// A record that has caused movements.
 enum Source<'a> {
     Payment(&'a PaymentRecord),
@@ -121,6 +130,7 @@ pub fn page(
         state,
         month,
         &province.map_or(Selection::All, of_province),
+        Sources::All,
         |row| !row.is_local() && province.is_none_or(|province| row.concerns(province)),
         after,
         limits,
@@ -132,6 +142,7 @@ pub fn page_of(
     state: &State,
     month: Month,
     selection: &Selection,
+    sources: Sources,
     is_wanted: impl Fn(&Movement) -> bool,
     after: Option<Position>,
     limits: PageLimits,
@@ -142,7 +153,8 @@ pub fn page_of(
     let from = after.map_or(begin, |after| after.next().max(begin));
     let limit = limits.transactions.max(1);
 
-    let payments = state.select_payments(selection, from..end, limit);
+    let limit_of_others = if sources == Sources::All { limit } else { 0 };
+    let payments = state.select_payments(selection, from..end, limit_of_others);
     let refunds = state.select_refunds(selection, from..end, limit);
     // Rows name their relations, which may lie anywhere on disk.
     let refunded = state.refunds.fetch(refunds.iter().copied()).into_iter().map(|refund| refund.payment);
@@ -153,7 +165,7 @@ pub fn page_of(
     let refund = |number| (state.refunds.key(number).0, Source::Refund(&state.refunds[number]));
     let payments: Vec<_> = payments.into_iter().map(payment).collect();
     let refunds: Vec<_> = refunds.into_iter().map(refund).collect();
-    let ends = state.portability.range(from..end).take(limit);
+    let ends = state.portability.range(from..end).take(limit_of_others);
     let ends: Vec<_> = ends.map(|(position, record)| (*position, Source::Portability(record))).collect();
 
     // If one kind reached its limit, the page ends there for all kinds. So the rows stay in order.

@@ -8,6 +8,7 @@ use crate::limits::{
     MINUTES_PER_DAY,
 };
 use crate::money::Fen;
+use core::ops::RangeInclusive;
 use serde::{Deserialize, Serialize};
 
 /// The parameters that the nation sets, with a date from which they apply.
@@ -142,22 +143,39 @@ impl Policy {
 
     /// True if every parameter is within its limits.
     pub fn is_in_range(&self) -> bool {
-        (MIN_REQUEST_WINDOW_MS..=MAX_REQUEST_WINDOW_MS).contains(&self.request_window_ms)
-            && self.request_ahead_ms <= MAX_REQUEST_AHEAD_MS
-            && (1..=MAX_PROPOSAL_DAYS).contains(&self.proposal_days)
-            && (1..=MAX_DONORS).contains(&self.donors_max)
-            && (1..=MAX_HOLD_MS).contains(&self.hold_ms)
-            && [self.offer_return_minute, self.closed_from_minute, self.closed_until_minute]
-                .iter()
-                .all(|minute| *minute < MINUTES_PER_DAY)
-            && (1..=MAX_PREPAYMENT_PERCENT).contains(&self.prepayment_percent)
-            && (1..=MAX_PREPAYMENT_MONTHS).contains(&self.prepayment_months)
-            && 1 <= self.yellow_percent
-            && self.yellow_percent <= self.red_percent
-            && 1 <= self.source_days
-            && self.source_days <= self.transfer_days
-            && self.transfer_days <= MAX_TRANSFER_DAYS
-            && self.days_for_last_bills() <= MAX_LAST_BILL_DAYS
+        self.out_of_range().is_none()
+    }
+
+    /// The first parameter that is not within its limits, by its name, and these limits.
+    pub fn out_of_range(&self) -> Option<(&'static str, RangeInclusive<u64>)> {
+        fn check<T: Into<u64>>(
+            name: &str,
+            value: T,
+            least: T,
+            most: T,
+        ) -> Option<(&str, RangeInclusive<u64>)> {
+            let limits = least.into()..=most.into();
+            (!limits.contains(&value.into())).then_some((name, limits))
+        }
+        let minute = |name, value| check(name, value, 0, MINUTES_PER_DAY - 1);
+        let faults = [
+            check("request_window_ms", self.request_window_ms, MIN_REQUEST_WINDOW_MS, MAX_REQUEST_WINDOW_MS),
+            check("request_ahead_ms", self.request_ahead_ms, 0, MAX_REQUEST_AHEAD_MS),
+            check("proposal_days", self.proposal_days, 1, MAX_PROPOSAL_DAYS),
+            check("donors_max", self.donors_max, 1, MAX_DONORS),
+            check("hold_ms", self.hold_ms, 1, MAX_HOLD_MS),
+            minute("offer_return_minute", self.offer_return_minute),
+            minute("closed_from_minute", self.closed_from_minute),
+            minute("closed_until_minute", self.closed_until_minute),
+            check("prepayment_percent", self.prepayment_percent, 1, MAX_PREPAYMENT_PERCENT),
+            check("prepayment_months", self.prepayment_months, 1, MAX_PREPAYMENT_MONTHS),
+            check("red_percent", self.red_percent, 1, u16::MAX),
+            check("yellow_percent", self.yellow_percent, 1, self.red_percent),
+            check("transfer_days", self.transfer_days, 1, MAX_TRANSFER_DAYS),
+            check("source_days", self.source_days, 1, self.transfer_days),
+            check("last_bill_days", self.days_for_last_bills(), 0, MAX_LAST_BILL_DAYS),
+        ];
+        faults.into_iter().flatten().next()
     }
 
     /// The days after a death in which its last bills are paid (rule `death-last-bills`).

@@ -4,7 +4,7 @@ use super::clearing::AreaFilter;
 use super::pagination::{make_token, page_rows, read_token};
 use super::{Answered, QueryCall, invalid_field};
 use crate::service::authorization::Parties;
-use ::ledger::query::movements::{Movement, MovementKind, MovementPage, PageLimits, page_of};
+use ::ledger::query::movements::{Movement, MovementKind, MovementPage, PageLimits, Sources, page_of};
 use ::ledger::state::Selection;
 use ::ledger::{Month, Position};
 use proto::v1 as pb;
@@ -35,14 +35,17 @@ impl QueryCall<'_> {
         self.wait_until_fresh(request.consistency.as_ref()).await?;
         let header = self.shared.reply_header(&self.reader()?);
         let is_wanted = |row: &Movement| {
-            (request.with_local || !row.is_local()) && province.is_none_or(|province| row.concerns(province))
+            (request.with_local || !row.is_local())
+                && province.is_none_or(|province| row.concerns(province))
+                && (!request.recoveries || row.file.is_some())
         };
+        let sources = if request.recoveries { Sources::Refunds } else { Sources::All };
         let selection = match (area, province) {
             (Some(own), _) => self.reader()?.select_areas(|area| area == own),
             (None, Some(own)) => self.reader()?.select_areas(|area| area.province() == own),
             (None, None) => Selection::All,
         };
-        let mut found = self.fill_page(month, &selection, is_wanted, after, limit).await?;
+        let mut found = self.fill_page(month, &selection, sources, is_wanted, after, limit).await?;
         // New entries may have been applied meanwhile. They come after the index in the header, so
         // they are left out.
         let covered = found.rows.partition_point(|row| row.position.index <= header.index);
@@ -59,6 +62,7 @@ impl QueryCall<'_> {
             };
             row.file = row.file.filter(|_| is_payee());
         }
+        found.rows.retain(|row| !request.recoveries || row.file.is_some());
         let next = found.next.filter(|next| next.index <= header.index);
         let next_page_token = next.map(|next| make_token(&filter, &next));
         Ok(pb::ListMovementsResponse {
@@ -74,6 +78,7 @@ impl QueryCall<'_> {
         &self,
         month: Month,
         selection: &Selection,
+        sources: Sources,
         is_wanted: impl Fn(&Movement) -> bool,
         after: Option<Position>,
         limit: usize,
@@ -87,7 +92,7 @@ impl QueryCall<'_> {
             let MovementPage { rows, next } = self
                 .shared
                 .scan_step(self.viewer.origin, |state| {
-                    page_of(state, month, selection, &is_wanted, found.next, limits)
+                    page_of(state, month, selection, sources, &is_wanted, found.next, limits)
                 })
                 .await?;
             found.rows.extend(rows);

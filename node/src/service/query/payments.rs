@@ -91,7 +91,7 @@ impl QueryCall<'_> {
         Ok(pb::FindPaymentResponse { header, payments, lost_after, is_revised, may_be_lost })
     }
 
-    /// Returns a bill to those who read for its issuer.
+    /// Returns a bill to those who read for its issuer, or see all of its payments whole.
     pub async fn get_bill(&self, request: pb::GetBillRequest) -> Answered<pb::GetBillResponse> {
         let issuer = match request.issuer.len() {
             2 => wire::province_from_proto("issuer", &request.issuer).map(Issuer::Insurers),
@@ -107,13 +107,22 @@ impl QueryCall<'_> {
                     || self.viewer.reads_for(&state, &Caller::Province(province))
             }
         };
-        if !is_own {
+        let found = bill::find(&state, issuer, number);
+        let sees_whole = |payment: &PaymentNo| {
+            self.viewer.may_see(&state, *payment)
+                && matches!(
+                    Bill::of_payment(&state, *payment).disclosure(&state, self.viewer),
+                    Disclosure::Whole
+                )
+        };
+        let is_patients =
+            |bill: &bill::Bill| !bill.payments.is_empty() && bill.payments.iter().all(sees_whole);
+        if !is_own && !found.as_ref().is_some_and(is_patients) {
             return Err(status::status(
                 Reason::CallerNotYours,
                 "a bill is shown to those who read for its issuer",
             ));
         }
-        let found = bill::find(&state, issuer, number);
         let found =
             found.ok_or_else(|| not_found("no revision or payment of this bill has been accepted"))?;
         let payments: Vec<_> =
@@ -124,6 +133,11 @@ impl QueryCall<'_> {
             aid: wire::format_yuan(found.aid),
             recovered: wire::format_yuan(found.recovered),
             payments,
+            asked: found.asked.map(wire::format_yuan),
+            unaided: wire::format_yuan(
+                found.asked.and_then(|asked| asked.checked_sub(found.aid)).unwrap_or_default(),
+            ),
+            changes: bill::changes(&state, &found.payments).into_iter().map(change_to_proto).collect(),
         };
         Ok(pb::GetBillResponse { header, bill: Some(bill) })
     }
@@ -197,6 +211,14 @@ impl QueryCall<'_> {
             }
         });
         visible.collect()
+    }
+}
+
+fn change_to_proto(change: bill::Change) -> pb::BillChange {
+    pb::BillChange {
+        decision: change.position.to_string(),
+        at: Some(wire::stamp_to_proto(change.at)),
+        paying: wire::format_fen(change.paying),
     }
 }
 

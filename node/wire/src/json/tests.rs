@@ -35,6 +35,10 @@ fn a_value_of_another_kind_is_told_what_fits() {
     );
     let kinship = problem(r#"{"propose_relation":{"kinship":"PARENT"}}"#);
     assert!(kinship.contains("\"PARENT\" is not one of KINSHIP_SPOUSE, KINSHIP_PARENT, "), "{kinship}");
+    for number in ["99999999999", r#""99999999999""#] {
+        let text = format!(r#"{{"set_calendar":{{"year":{number}}}}}"#);
+        assert_eq!(problem(&text), "set_calendar.year is too large");
+    }
     assert_eq!(problem(r#"{"settle":7}"#), "settle must be an object: {…}");
     assert!(problem(r#"{"not_after":"2026-10-03"}"#).starts_with("not_after is not a time, such as"));
 }

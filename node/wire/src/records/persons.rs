@@ -12,6 +12,7 @@ use ledger::state::{
 };
 use ledger::{Day, Fen, Month, Stamp, State, Sum};
 use proto::v1::{self as pb, offer};
+use std::collections::BTreeMap;
 
 /// An insured person.
 pub fn person_to_proto(state: &State, person: PersonNo) -> pb::Person {
@@ -43,21 +44,30 @@ pub fn person_to_proto(state: &State, person: PersonNo) -> pb::Person {
         former_ids: state.former_ids(person).into_iter().map(format_person).collect(),
         provisional: record.is_provisional(),
         moved_at: state.moved_at(person).map(crate::stamp_to_proto),
-        retained: record.retentions(state.now).map(|retention| retained_to_proto(state, retention)).collect(),
+        retained: retained_to_proto(state, record),
     }
 }
 
-fn retained_to_proto(state: &State, retention: &ledger::state::Retention) -> pb::RetainedMoney {
-    pb::RetainedMoney {
-        relation: retention
-            .relation
-            .map(|relation| format_relation(state.relations.key(relation)))
-            .unwrap_or_default(),
-        amount: crate::format_fen(
-            i128::from(retention.in_quota.get()) + i128::from(retention.in_account.get()),
-        ),
-        returns_at: Some(stamp_to_proto(retention.until)),
+/// Later bills may have spent a refund that went to a quota. So no more of it is retained than the quota has left.
+fn retained_to_proto(state: &State, record: &PersonRecord) -> Vec<pb::RetainedMoney> {
+    let mut unused = BTreeMap::new();
+    let mut retained = Vec::new();
+    for retention in record.retentions(state.now) {
+        let mut fen = i128::from(retention.in_account.get());
+        if let Some(relation) = retention.relation {
+            let left = unused.entry(relation).or_insert(state.relations[relation].unused.get());
+            let in_quota = retention.in_quota.get().min(*left);
+            *left -= in_quota;
+            fen += i128::from(in_quota);
+        }
+        let relation = retention.relation.map(|relation| format_relation(state.relations.key(relation)));
+        retained.extend((fen > 0).then(|| pb::RetainedMoney {
+            relation: relation.unwrap_or_default(),
+            amount: crate::format_fen(fen),
+            returns_at: Some(stamp_to_proto(retention.until)),
+        }));
     }
+    retained
 }
 
 /// The money that returns later to a donor.

@@ -90,6 +90,7 @@ pub fn payment_to_proto(state: &State, payment: PaymentNo) -> pb::Payment {
             .map(cancellation_to_proto)
             .collect(),
         state: payment_state(record).into(),
+        revised: ledger::query::bill::is_revised(state, payment),
         aid: format_sum(record.legs.iter().map(|leg| leg.amount).fold(Sum::ZERO, Sum::plus)),
         ..Default::default()
     }
