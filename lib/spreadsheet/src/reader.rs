@@ -473,6 +473,7 @@ impl<R: Read> TableReader<R> {
             ColumnType::Id
             | ColumnType::Words
             | ColumnType::Remarks
+            | ColumnType::Typed
             | ColumnType::Day
             | ColumnType::Entry => text(cell.into_owned()),
         })

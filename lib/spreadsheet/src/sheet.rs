@@ -13,6 +13,8 @@ pub enum ColumnType {
     Words,
     /// Text for people that may take several lines.
     Remarks,
+    /// What a user has typed. It stays whole, and never becomes a number, a date or a formula.
+    Typed,
     /// Amounts in yuan.
     Money,
     /// Numbers of things.
@@ -133,7 +135,13 @@ impl<W: Write> CsvWriter<W> {
     pub fn write_row(&mut self, cells: &[Cell]) -> io::Result<()> {
         for (column, cell) in self.columns.iter().zip(cells) {
             match cell {
-                Cell::Text(text) if column.kind == ColumnType::Id => {
+                // A spreadsheet would run it otherwise.
+                Cell::Text(text)
+                    if column.kind == ColumnType::Typed && text.starts_with(['=', '+', '-', '@']) =>
+                {
+                    self.out.write_field(format!("\t{text}"))?
+                }
+                Cell::Text(text) if matches!(column.kind, ColumnType::Id | ColumnType::Typed) => {
                     self.out.write_field(format!("{text}\t"))?
                 }
                 Cell::Text(text) => self.out.write_field(text.as_bytes())?,

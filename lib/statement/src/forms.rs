@@ -1,7 +1,6 @@
 //! The sheets of the workbook that people print, sign and mark.
 //!
-//! The first ten columns of a sheet are printed, and the others are for programs. A sheet with more columns for
-//! people hides those for programs instead.
+//! Usually the first ten columns of a sheet are printed, and the others are for programs.
 
 use crate::data::{ClearingLine, LocalTime, StatementData};
 use crate::marks::{LINES_SHEET, Mark, ORDER_SHEET};
@@ -14,7 +13,7 @@ use spreadsheet::sheet::{Cell, Column, ColumnType, Sheet, column, text};
 use spreadsheet::yuan;
 use std::collections::BTreeMap;
 
-/// The number of printed columns.
+/// The usual number of printed columns.
 pub const PRINTED_COLUMNS: usize = 10;
 
 /// A sheet with its title and totals.
@@ -30,6 +29,8 @@ pub struct Form {
     pub notes: Vec<String>,
     /// A sentence above the headings.
     pub hint: &'static str,
+    /// The number of columns that are printed, unless they are hidden.
+    pub printed: usize,
     /// The English names of the hidden columns.
     pub hidden: &'static [&'static str],
     /// The marks that people may choose.
@@ -53,6 +54,7 @@ impl Form {
             totals: Vec::new(),
             notes: Vec::new(),
             hint: "",
+            printed: PRINTED_COLUMNS,
             hidden: &[],
             marks: &[],
         }
@@ -304,6 +306,7 @@ pub fn lines(data: &StatementData, pairs: &[AreaPair]) -> Form {
     Form {
         totals: groups.iter().map(total).collect(),
         hint: "未付金额中，预付金垫付的部分归还预付金，其余付给收方。部分付款先归还预付金。",
+        printed: LINES.len(),
         hidden: &["disputes", "month", "province", "payer", "payee"],
         marks: &Mark::ALL,
         ..Form::new("跨省共济清算办理表", sheet)

@@ -31,13 +31,14 @@ pub mod check;
 pub mod data;
 pub mod details;
 pub mod diff;
+pub mod list;
 pub mod marks;
+pub mod payees;
 pub mod rankings;
 pub mod read;
 pub mod summary;
 
 mod forms;
-mod payees;
 pub mod words;
 mod workbook;
 

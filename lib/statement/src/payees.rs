@@ -1,6 +1,6 @@
 //! The page of payees: what each area owes its institutions for a month, and the premiums that it has collected.
 
-use crate::data::StatementData;
+use crate::data::{Span, StatementData};
 use crate::forms::Form;
 use crate::words;
 use ledger::query::movements::{Movement, MovementKind};
@@ -10,7 +10,7 @@ use spreadsheet::sheet::{Cell, Column, ColumnType, Sheet, column, text};
 use spreadsheet::yuan;
 use std::collections::{BTreeMap, BTreeSet};
 
-const COLUMNS: &[Column] = &[
+const COLUMNS: [Column; 14] = [
     column("月份", "month", ColumnType::Id, 9),
     column("统筹区", "area", ColumnType::Id, 9),
     column("机构编码", "institution", ColumnType::Id, 15),
@@ -23,7 +23,21 @@ const COLUMNS: &[Column] = &[
     column("来源：本地账户", "local", ColumnType::Money, 16),
     column("已扣追回", "recovered", ColumnType::Money, 14),
     column("追回文号", "cases", ColumnType::Id, 20),
+    column("此后追回", "recovered since", ColumnType::Money, 14),
+    column("暂停结算文号", "suspended", ColumnType::Id, 20),
 ];
+
+/// The columns of the sheet that people pay by.
+const FORM_COLUMNS: [Column; 14] = {
+    let mut columns = COLUMNS;
+    move_warnings(&mut columns);
+    columns
+};
+
+/// Puts the last two cells of a row right beside the amount that is due.
+const fn move_warnings<T>(row: &mut [T]) {
+    row.split_at_mut(6).1.rotate_right(2);
+}
 
 /// The most case numbers that one cell lists.
 const MAX_CASES: usize = 100;
@@ -37,7 +51,7 @@ struct Payee {
 }
 
 /// Payments less refunds, in fen.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct Total {
     /// The number of payments and refunds. Each may have several movements.
     rows: u64,
@@ -51,11 +65,35 @@ struct Total {
     /// The recoveries among the refunds, and their case numbers.
     recovered: i128,
     cases: BTreeSet<String>,
+    /// What was recovered of the month's payments in later months, which deduct it.
+    recovered_since: i128,
+    /// The case number of the institution's suspension.
+    suspension: Option<String>,
+}
+
+impl Payee {
+    fn of(&Movement { payee: area, institution, usage, .. }: &Movement) -> Payee {
+        Payee { area, premium: institution.is_none().then_some(usage), institution }
+    }
 }
 
 /// The totals of a month's movements for each payee.
-#[derive(Debug, Default)]
-pub struct Payees(BTreeMap<Payee, Total>);
+#[derive(Clone, Debug, Default)]
+pub struct Payees {
+    totals: BTreeMap<Payee, Total>,
+    /// The first and the last payment of the month.
+    payments: Option<Span<Position>>,
+}
+
+/// An institution that should not simply be paid what the month says. Amounts are fen.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Warning {
+    pub institution: Institution,
+    pub due: i128,
+    pub recovered_since: i128,
+    /// The case number of its suspension.
+    pub suspension: Option<String>,
+}
 
 /// The money to move between areas and their institutions, in fen. One institution's debt lowers no other's claim.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -88,14 +126,14 @@ fn cases(total: &Total) -> Cell {
 impl Payees {
     /// Counts a movement to one of the owner's areas. Money that only follows an account has no payee.
     pub fn add(&mut self, movement: &Movement) {
-        let &Movement { kind, position, payee: area, institution, usage, .. } = movement;
+        let &Movement { kind, position, .. } = movement;
         if kind == MovementKind::Portability {
             return;
         }
-        let total = self
-            .0
-            .entry(Payee { area, premium: institution.is_none().then_some(usage), institution })
-            .or_default();
+        if kind == MovementKind::Payment {
+            self.payments = Some(self.payments.unwrap_or(Span::of(position)).including(position));
+        }
+        let total = self.totals.entry(Payee::of(movement)).or_default();
         total.last.take_if(|(last, _)| *last != position);
         let (_, payments) = total.last.get_or_insert((position, BTreeSet::new()));
         total.rows += u64::from(payments.insert(movement.payment));
@@ -111,9 +149,47 @@ impl Payees {
         }
     }
 
+    /// Counts a movement of a later month, if it recovers a payment of this one or reverses that.
+    pub(crate) fn add_later(&mut self, movement: &Movement) {
+        let (Some(span), Some(PaymentId(payment))) = (self.payments, movement.payment) else { return };
+        if movement.file.is_none() || span.including(payment) != span {
+            return;
+        }
+        // After a merger, the later month has the payment under another area.
+        let named = Payee::of(movement);
+        let is_same =
+            |payee: &&Payee| (payee.institution, payee.premium) == (named.institution, named.premium);
+        let known = self.totals.get_key_value(&named).map(|(payee, _)| payee);
+        if let Some(&payee) = known.or_else(|| self.totals.keys().find(is_same)) {
+            self.totals.entry(payee).or_default().recovered_since -= i128::from(movement.fen);
+        }
+    }
+
+    /// Notes the case numbers of the suspended institutions, by their codes.
+    pub(crate) fn note_suspensions(&mut self, suspensions: &BTreeMap<String, String>) {
+        for (payee, total) in &mut self.totals {
+            total.suspension = payee.institution.and_then(|code| suspensions.get(code.as_str()).cloned());
+        }
+    }
+
+    /// The institutions that are suspended, or whose payments of the month were recovered since.
+    pub fn warnings(&self) -> Vec<Warning> {
+        let warned =
+            self.totals.iter().filter(|(_, total)| total.recovered_since != 0 || total.suspension.is_some());
+        let warning = |(payee, total): (&Payee, &Total)| {
+            Some(Warning {
+                institution: payee.institution?,
+                due: total.aid + total.own,
+                recovered_since: total.recovered_since,
+                suspension: total.suspension.clone(),
+            })
+        };
+        warned.filter_map(warning).collect()
+    }
+
     /// The totals of the institutions, without premiums.
     pub fn dues(&self) -> Dues {
-        let totals = self.0.iter().filter(|(payee, _)| payee.premium.is_none());
+        let totals = self.totals.iter().filter(|(payee, _)| payee.premium.is_none());
         let dues = totals.map(|(_, total)| total.aid + total.own);
         Dues {
             to_pay: dues.clone().map(|fen| fen.max(0)).sum(),
@@ -122,8 +198,8 @@ impl Payees {
     }
 
     /// Builds the page. None if the nodes are too old for it.
-    pub fn sheet(&self, data: &StatementData) -> Option<Sheet> {
-        let rows = self.0.iter().map(|(payee, total)| {
+    pub(crate) fn sheet(&self, data: &StatementData) -> Option<Sheet> {
+        let rows = self.totals.iter().map(|(payee, total)| {
             let mut row = vec![
                 text(data.month_label()),
                 text(payee.area.to_string()),
@@ -131,16 +207,17 @@ impl Payees {
                 payee.premium.map_or(Cell::Blank, |premium| text(words::usage(premium))),
             ];
             row.extend(amounts([total].into_iter()));
-            row.push(cases(total));
+            row.extend([cases(total), Cell::Money(total.recovered_since)]);
+            row.push(total.suspension.clone().map_or(Cell::Blank, text));
             row
         });
-        data.has_local_movements.then(|| Sheet { name: "payees", columns: COLUMNS, rows: rows.collect() })
+        data.has_local_movements.then(|| Sheet { name: "payees", columns: &COLUMNS, rows: rows.collect() })
     }
 
     /// Builds the sheet that people sign, and by which they pay the institutions.
-    pub fn form(&self, data: &StatementData) -> Option<Form> {
+    pub(crate) fn form(&self, data: &StatementData) -> Option<Form> {
         let of_kind = |is_premium: bool| {
-            self.0
+            self.totals
                 .iter()
                 .filter(move |(payee, _)| payee.premium.is_some() == is_premium)
                 .map(|(_, total)| total)
@@ -148,7 +225,9 @@ impl Payees {
         let total = |label: &'static str, is_premium: bool| {
             let mut row = vec![text(label), Cell::Blank, Cell::Blank, Cell::Blank];
             row.extend(amounts(of_kind(is_premium)));
-            row.push(Cell::Blank);
+            let recovered_since = of_kind(is_premium).map(|total| total.recovered_since).sum();
+            row.extend([Cell::Blank, Cell::Money(recovered_since), Cell::Blank]);
+            move_warnings(&mut row);
             row
         };
         let Dues { to_pay, to_collect } = self.dues();
@@ -157,14 +236,19 @@ impl Payees {
             let [to_pay, to_collect] = [to_pay, to_collect].map(yuan::format_grouped);
             sum += &format!("；其中应拨付 {to_pay} 元，应向其他机构扣回 {to_collect} 元");
         }
+        let mut rows = self.sheet(data)?.rows;
+        rows.iter_mut().for_each(|row| move_warnings(row));
         Some(Form {
+            printed: 12,
             totals: vec![total("机构合计", false), total("保费合计", true)],
             notes: vec![
                 sum,
                 "医保平台直接调用账本的，共济支付已含在机构的月度申报中，本表仅供核对和扣除追回，不得再次拨付。".to_owned(),
                 "金额为负的，退费多于结算，应从该机构的其他款项中扣回。".to_owned(),
+                "“此后追回”是本月结算在以后月份被追回的金额，仍含在应拨付中，由以后月份扣回；暂不拨付的，届时相抵。".to_owned(),
+                "有“暂停结算文号”的机构现已被暂停联网结算，拨付前请先核实。".to_owned(),
             ],
-            ..Form::new("定点机构拨付表", Sheet { name: "拨付", ..self.sheet(data)? })
+            ..Form::new("定点机构拨付表", Sheet { name: "拨付", columns: &FORM_COLUMNS, rows })
         })
     }
 }

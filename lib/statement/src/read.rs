@@ -1,12 +1,12 @@
 //! Reads a month from the nodes, and writes its statement. The command and the desk share this.
 
 use crate::data::{ClosedMonth, CrossBorder, Owner, Span, StateDigest, StatementData};
-pub use crate::payees::Dues;
 use crate::payees::Payees;
 use crate::{Report, StatementWriter};
 use client::{Client, PagedQuestion, Pages};
 use ledger::digest::Digest;
 use ledger::query::clearing::Obligation;
+use ledger::query::movements::Movement;
 use ledger::{Area, Month};
 use proto::v1::{self, Reason};
 use runtime::CliError;
@@ -14,6 +14,7 @@ use serde_json::Value;
 use spreadsheet::yuan;
 use std::collections::BTreeMap;
 use std::fmt::Display;
+use std::iter::successors;
 use std::path::Path;
 use std::time::Duration;
 use tonic::Code;
@@ -75,6 +76,7 @@ pub async fn build(
     let data = reader.data(open_month).await?;
     let mut statement = StatementWriter::create(data.clone(), dir)?;
     reader.copy_movements(&data, &mut statement).await?;
+    bring_up_to_date(&reader.client, month, owner, &mut statement.payees).await?;
     Ok((data, statement.finish()?))
 }
 
@@ -121,26 +123,62 @@ fn closed_period(
 ///
 /// # Errors
 /// The nodes do not answer, or refuse the reader.
-pub async fn due_to_institutions(client: &Client, month: Month, owner: Owner) -> Result<Dues, BuildError> {
-    let area = owner.area.map(|area| area.to_string()).unwrap_or_default();
-    let movements =
-        client.movements(wire::format_month(month)).province(owner.province.to_string()).area(area);
-    let mut pages = movements.with_local().page_size(PAGE_ROWS);
+pub async fn payees(client: &Client, month: Month, owner: Owner) -> Result<Payees, BuildError> {
     let mut payees = Payees::default();
+    read_owed(all_movements(client, month, owner), owner, |movement| payees.add(movement)).await?;
+    Ok(payees)
+}
+
+/// Adds what has happened to the payees of a month since its end: recoveries and suspensions.
+///
+/// # Errors
+/// The nodes do not answer, or refuse the reader.
+pub async fn bring_up_to_date(
+    client: &Client,
+    month: Month,
+    owner: Owner,
+    payees: &mut Payees,
+) -> Result<(), BuildError> {
+    let now = client.server_info().await?.time.ok_or_else(|| invalid("a node without a time"))?;
+    let present = wire::stamp_from_proto("time", &now).map_err(invalid)?.month();
+    let months = successors(Some(month.next()), |month| Some(month.next()));
+    for later in months.take_while(|later| *later <= present) {
+        let recoveries = all_movements(client, later, owner).recoveries();
+        read_owed(recoveries, owner, |movement| payees.add_later(movement)).await?;
+    }
+
+    let institutions = client.institutions(owner.province.to_string()).page_size(PAGE_ROWS).all().await?;
+    let suspended = institutions.into_iter().filter_map(|one| Some((one.institution, one.suspension?.file)));
+    payees.note_suspensions(&suspended.collect());
+    Ok(())
+}
+
+fn all_movements(client: &Client, month: Month, owner: Owner) -> Pages<v1::ListMovementsRequest> {
+    let area = owner.area.map(|area| area.to_string()).unwrap_or_default();
+    let movements = client.movements(wire::format_month(month)).province(owner.province.to_string());
+    movements.area(area).with_local().page_size(PAGE_ROWS)
+}
+
+/// Visits the movements whose payee is an area of the owner.
+async fn read_owed(
+    mut pages: Pages<v1::ListMovementsRequest>,
+    owner: Owner,
+    mut visit: impl FnMut(&Movement),
+) -> Result<(), BuildError> {
     while let Some(page) = pages.next().await? {
         for message in &page.value {
             let movement = wire::movement_from_proto(message).map_err(invalid)?;
             if owner.contains(movement.payee) {
-                payees.add(&movement);
+                visit(&movement);
             }
         }
     }
-    Ok(payees.dues())
+    Ok(())
 }
 
 /// The days of a month, such as `2026-10-03`.
 pub fn days_of(month: Month) -> Vec<String> {
-    let days = std::iter::successors(Some(month.start().day()), |day| Some(day.next()));
+    let days = successors(Some(month.start().day()), |day| Some(day.next()));
     days.take_while(|day| day.month() == month).map(wire::format_day).collect()
 }
 

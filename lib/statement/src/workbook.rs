@@ -1,4 +1,4 @@
-//! Writes a statement as an Excel workbook: Chinese sheets that people print on A4, sign and mark.
+//! Writes a statement or a list as an Excel workbook: Chinese sheets that people print on A4, sign and mark.
 //!
 //! The small sheets are held in memory. The details may have a million rows, so they are copied row
 //! by row from the csv file that was written just before.
@@ -51,7 +51,7 @@ pub fn write<R: Read>(
     details: Details<R>,
     trailing_forms: &[Form],
 ) -> Result<()> {
-    let mut book = empty_book(data, "跨省共济清算对账单")?;
+    let mut book = empty_book(&properties(data, "跨省共济清算对账单")?)?;
     let styles = Styles::new();
     for form in forms {
         write_form(book.add_worksheet(), data, &styles, form)?;
@@ -59,7 +59,7 @@ pub fn write<R: Read>(
     let sheet = book.set_tempdir(dir)?.add_worksheet_with_constant_memory()?;
     let columns = printed_first();
     let form = Form::new("跨省共济清算明细表", Sheet { name: "明细", columns: &[], rows: Vec::new() });
-    let mut writer = SheetWriter::new(sheet, data, &styles, &form, &columns)?;
+    let mut writer = SheetWriter::new(sheet, &subject(data), &styles, &form, &columns)?;
     writer.set_widths(&columns.iter().map(|column| column.width).collect::<Vec<_>>())?;
     match details {
         Details::Rows(mut reader) => {
@@ -82,20 +82,42 @@ pub fn write<R: Read>(
 
 /// Writes a workbook with a single sheet.
 pub fn write_alone(out: impl Write + Send, data: &StatementData, form: &Form) -> Result<()> {
-    let mut book = empty_book(data, form.title)?;
+    let mut book = empty_book(&properties(data, form.title)?)?;
     write_form(book.add_worksheet(), data, &Styles::new(), form)?;
     Ok(book.save_to_writer(out)?)
 }
 
-fn empty_book(data: &StatementData, title: &str) -> Result<Workbook> {
-    let mut book = Workbook::new();
-    // The workbook gets the time of the month, not the current time, so that the same statement has
-    // the same bytes.
+/// Writes a workbook with one sheet of rows. They wait in a temporary file in `dir`.
+pub fn write_list(
+    out: impl Write + Send,
+    dir: &Path,
+    subject: &str,
+    form: &Form,
+    rows: impl Iterator<Item = Vec<Cell>>,
+) -> Result<()> {
+    let mut book = empty_book(&DocProperties::new().set_title(form.title).set_author("gongji"))?;
+    let styles = Styles::new();
+    let sheet = book.set_tempdir(dir)?.add_worksheet_with_constant_memory()?;
+    let mut writer = SheetWriter::new(sheet, subject, &styles, form, form.sheet.columns)?;
+    writer.set_widths(&form.widths())?;
+    for row in rows {
+        writer.write_row(&row, Variant::Row)?;
+    }
+    writer.finish_rows()?;
+    writer.finish()?;
+    Ok(book.save_to_writer(out)?)
+}
+
+/// A statement gets the time of its month, not the current time, so that the same statement has the same bytes.
+fn properties(data: &StatementData, title: &str) -> Result<DocProperties> {
     let created = ExcelDateTime::from_ymd(data.month.year, data.month.month, 1)?;
     let title = format!("{title} {}", subject(data));
-    book.set_properties(
-        &DocProperties::new().set_title(title).set_author("gongji").set_creation_datetime(&created),
-    );
+    Ok(DocProperties::new().set_title(title).set_author("gongji").set_creation_datetime(&created))
+}
+
+fn empty_book(properties: &DocProperties) -> Result<Workbook> {
+    let mut book = Workbook::new();
+    book.set_properties(properties);
     // The default size of cells in a Chinese Excel.
     let plain = Format::new().set_font_name(FONT).set_font_size(11).set_align(FormatAlign::VerticalCenter);
     book.set_default_format(&plain, 18, 72)?;
@@ -112,7 +134,7 @@ fn subject(data: &StatementData) -> String {
 }
 
 fn write_form(sheet: &mut Worksheet, data: &StatementData, styles: &Styles, form: &Form) -> Result<()> {
-    let mut writer = SheetWriter::new(sheet, data, styles, form, form.sheet.columns)?;
+    let mut writer = SheetWriter::new(sheet, &subject(data), styles, form, form.sheet.columns)?;
     writer.set_widths(&form.widths())?;
     for row in &form.sheet.rows {
         writer.write_row(row, Variant::Row)?;
@@ -168,6 +190,7 @@ struct Styles {
     long: Format,
     words: Variants,
     id: Variants,
+    typed: Variants,
     money: Variants,
     large: Variants,
     count: Variants,
@@ -191,6 +214,7 @@ impl Styles {
             long: plain().set_indent(1).set_text_wrap().set_border(FormatBorder::Thin),
             words: Variants::new(plain().set_indent(1).set_shrink()),
             id: Variants::new(plain().set_indent(1).set_shrink().set_num_format("@")),
+            typed: Variants::new(plain().set_indent(1).set_num_format("@")),
             // The underscore leaves room at the right.
             money: Variants::new(plain().set_shrink().set_num_format("#,##0.00_ ;[Red]-#,##0.00_ ")),
             large: Variants::new(plain().set_shrink().set_num_format("@_ ").set_align(FormatAlign::Right)),
@@ -204,6 +228,7 @@ impl Styles {
         match kind {
             ColumnType::Id => &self.id,
             ColumnType::Words | ColumnType::Remarks => &self.words,
+            ColumnType::Typed => &self.typed,
             ColumnType::Money => &self.money,
             ColumnType::Count => &self.count,
             ColumnType::Day => &self.day,
@@ -234,14 +259,14 @@ struct SheetWriter<'a> {
 impl<'a> SheetWriter<'a> {
     fn new(
         sheet: &'a mut Worksheet,
-        data: &StatementData,
+        subject: &str,
         styles: &'a Styles,
         form: &'a Form,
         columns: &'a [Column],
     ) -> Result<SheetWriter<'a>, XlsxError> {
         let first = HEADINGS_ROW + 1 + u32::from(!form.groups.is_empty());
         let mut writer = SheetWriter { sheet, styles, form, columns, first_row: first, next_row: first };
-        writer.write_header(data)?;
+        writer.write_header(subject)?;
         Ok(writer)
     }
 
@@ -252,8 +277,7 @@ impl<'a> SheetWriter<'a> {
 
     /// The last printed column.
     fn last_printed_column(&self) -> u16 {
-        let max_columns = if self.form.hidden.is_empty() { PRINTED_COLUMNS } else { usize::MAX };
-        self.columns.len().min(max_columns) as u16 - 1 // some dozens
+        self.columns.len().min(self.form.printed) as u16 - 1 // some dozens
     }
 
     fn is_signed(&self) -> bool {
@@ -266,12 +290,12 @@ impl<'a> SheetWriter<'a> {
     }
 
     /// Writes the title, the subject and the headings, and sets the sheet up for printing.
-    fn write_header(&mut self, data: &StatementData) -> Result<(), XlsxError> {
+    fn write_header(&mut self, subject: &str) -> Result<(), XlsxError> {
         let right = self.last_printed_column();
         let sheet = &mut *self.sheet;
         sheet.set_default_row_height(ROW_HEIGHT);
         sheet.set_row_height(0, 30)?.merge_range(0, 0, 0, right, self.form.title, &self.styles.title)?;
-        sheet.set_row_height(1, 20)?.write_string(1, 0, subject(data))?;
+        sheet.set_row_height(1, 20)?.write_string(1, 0, subject)?;
         sheet.write_string(1, 3, self.form.hint)?;
         sheet.write_string_with_format(1, right, "单位：元", &self.styles.unit)?;
 
@@ -360,6 +384,9 @@ impl<'a> SheetWriter<'a> {
         let sheet = &mut *self.sheet;
         let row = self.next_row;
         match write_cell {
+            Cell::Text(text) if kind == ColumnType::Typed => {
+                sheet.write_string_with_format(row, index, text.as_ref(), style)?
+            }
             Cell::Text(text) => {
                 let day =
                     if kind == ColumnType::Day { ExcelDateTime::parse_from_str(text).ok() } else { None };

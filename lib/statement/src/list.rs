@@ -1,0 +1,47 @@
+//! Writes any list as the details of a statement are written: row by row, as a workbook or as a csv file.
+
+use crate::forms::Form;
+use crate::workbook;
+use files::io_error;
+use runtime::CliError;
+use spreadsheet::sheet::{Cell, Column, CsvWriter, Sheet};
+use spreadsheet::xlsx_errors::catch_workbook_errors;
+use std::fs::File;
+use std::io;
+use std::path::Path;
+
+/// The most rows of a list in a workbook.
+pub const MAX_ROWS: u64 = workbook::MAX_DETAIL_ROWS;
+
+/// All of a list but its rows. Only a workbook has the title and the subject.
+pub struct List {
+    pub title: &'static str,
+    pub subject: String,
+    pub columns: &'static [Column],
+}
+
+impl List {
+    /// Writes a workbook. Its rows wait in a temporary file beside it.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub fn write_workbook(&self, path: &Path, rows: impl Iterator<Item = Vec<Cell>>) -> Result<(), CliError> {
+        let form = Form::new(self.title, Sheet { name: self.title, columns: self.columns, rows: Vec::new() });
+        catch_workbook_errors(path, || {
+            workbook::write_list(File::create(path)?, files::folder_of(path), &self.subject, &form, rows)
+        })
+    }
+
+    /// Writes a csv file.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub fn write_csv(&self, path: &Path, mut rows: impl Iterator<Item = Vec<Cell>>) -> Result<(), CliError> {
+        let mut write = || -> io::Result<File> {
+            let mut csv = CsvWriter::new(File::create(path)?, self.columns)?;
+            rows.try_for_each(|row| csv.write_row(&row))?;
+            csv.finish()
+        };
+        write().map(drop).map_err(|error| io_error("write", path, &error))
+    }
+}
