@@ -7,8 +7,8 @@ import { fen, t, yuan } from './words.js';
  * platform pays from the own account first, and the ledger gets only the rest.
  * @param {Api.Payment} payment
  */
-export function paidOutside({ partial, total, fund, amount }) {
-  if (partial || total == null || fund == null) return 0;
+export function paidOutside({ partial, revised, total, fund, amount }) {
+  if (partial || revised || total == null || fund == null) return 0;
   return Math.max(0, fen(total) - fen(fund) - fen(amount));
 }
 
@@ -25,6 +25,12 @@ export function recovered(payment, leg) {
 }
 
 /**
+ * The fen that have gone back of a payment. Of a bill with revisions, the ledger knows that only of the aid.
+ * @param {Api.Payment} payment
+ */
+export const wentBack = ({ revised, refunded, legs }) => revised ? legs.reduce((all, leg) => all + fen(leg.refunded), 0) : fen(refunded);
+
+/**
  * Says what has gone back of a payment, or of one of its legs. Empty if nothing has.
  * @param {Api.Payment} payment
  * @param {number} [leg]
@@ -32,8 +38,8 @@ export function recovered(payment, leg) {
 export function backWords(payment, leg) {
   if (payment.reversed) return t('part.reversed');
   const byAgency = recovered(payment, leg);
-  const byInstitution = fen(leg === undefined ? payment.refunded : payment.legs[leg].refunded) - byAgency;
-  const words = [byInstitution > 0 && t('part.back', { amount: yuan(byInstitution) }),
+  const byInstitution = (leg === undefined ? wentBack(payment) : fen(payment.legs[leg].refunded)) - byAgency;
+  const words = [byInstitution > 0 && t(payment.revised ? 'revised.lowered' : 'part.back', { amount: yuan(byInstitution) }),
     byAgency > 0 && t('part.recovered', { amount: yuan(byAgency) })];
   return words.filter(Boolean).join(t('comma'));
 }

@@ -1,5 +1,5 @@
 // The payments of a day that the reader may see, by their state. It is the first page of a city and of an institution.
-import { paidOutside, recovered } from './bill.js';
+import { paidOutside, recovered, wentBack } from './bill.js';
 import { h } from './dom.js';
 import { field, latest, recent, scope } from './lookup.js';
 import { addr, answer, command } from './parts.js';
@@ -24,8 +24,8 @@ const COLUMNS = [
   ['payment.institution', one => one.institution], ['payment.use', one => word('use', one.usage)],
   ['payment.reference', one => one.reference], ['payment.bill', one => one.bill], ['daily.share', one => known(one, one.amount)],
   ['part.own', one => known(one, one.own ? one.own.amount : '0.00')], ['daily.aid', one => one.aid],
-  ['part.cash', one => known(one, one.cash)],
-  ['daily.refunded', one => one.refunded], ['state', one => word('daily', one.state)],
+  ['part.cash', one => one.revised ? '' : known(one, one.cash)],
+  ['daily.refunded', one => decimal(wentBack(one))], ['state', one => word('daily', one.state)],
   ['daily.recovered', one => decimal(recovered(one))], ['payment.outside', one => paidOutside(one) ? decimal(paidOutside(one)) : ''],
 ];
 

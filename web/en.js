@@ -109,6 +109,20 @@ export const en = {
     besides: 'Another {amount} yuan were paid outside the ledger', rest: '{amount} yuan paid outside the ledger. The rest: {rest}',
     'rest.more': "The province's platform usually pays the first part from the own account, and has its details.",
   },
+  // A bill that was sent as revisions.
+  revised: {
+    aid: 'Relatives pay {aid} yuan of this bill', none: 'Relatives pay nothing of this bill',
+    recovered: 'Aid of {aid} yuan, of which {recovered} were recovered', of: '{place}, bill {number}.',
+    zero: 'Revision {revision}, the latest, asks for no aid',
+    'zero.more': 'The bill was cancelled, or the till got no answer in time and went on without aid. Only the issuer of the bill knows which.',
+    whole: 'Revision {revision}, the latest, asks for {asked} yuan, and the aid covers all of that',
+    short: 'Revision {revision}, the latest, asks for {asked} yuan, and the aid does not cover {unaided} of that',
+    unexplained: 'The ledger has not recorded the reason for this revision.',
+    till: 'The ledger is told only the aid. The issuer of the bill knows how any rest was paid or given back.',
+    paid: 'Aid of {amount} yuan', changed: 'The aid is now {amount} yuan', asked: '{amount} asked for', leg: '{amount} from a {donor}',
+    back: '{amount} back to a {donor}', again: '{amount} from a {donor} again', replaces: 'Replaces the payment {payment}',
+    then: 'Aid did not cover {cash} at that time', lowered: '{amount} of the aid went back', gap: '; ',
+  },
   // A payment of which the reader sees only what donors have paid.
   partial: {
     '': "Donors' part", paid: '{amount} yuan were paid for a relative', obstacles: 'What stood in the way of the quota',
@@ -157,8 +171,8 @@ export const en = {
   // 个人查询
   kin: {
     UNSPECIFIED: 'relative', SPOUSE: 'spouse', PARENT: 'parent', CHILD: 'child', SIBLING: 'sibling',
-    PATERNAL_GRANDPARENT: 'grandparent', MATERNAL_GRANDPARENT: 'grandparent', SONS_CHILD: 'grandchild',
-    DAUGHTERS_CHILD: 'grandchild',
+    PATERNAL_GRANDPARENT: 'paternal grandparent', MATERNAL_GRANDPARENT: 'maternal grandparent', SONS_CHILD: "son's child",
+    DAUGHTERS_CHILD: "daughter's child",
   },
   quota: {
     parts: '{limit} in all, {used} used', held: '{amount} held', direct: 'Paid directly',

@@ -6,6 +6,7 @@ import { h } from './dom.js';
 import { obstacleWords, whyCash } from './obstacle.js';
 import { deathWords, originWords, quotaWords, relationId, releasedWords, stateWords, waitingWords } from './relation.js';
 import { site } from './parts.js';
+import { relativesReasons } from './revisions.js';
 import { get } from './server.js';
 import { isOutside } from './standing.js';
 import { donorOf, fen, minute, money, second, short, t, word, yuan } from './words.js';
@@ -43,13 +44,14 @@ const where = ({ area, usage, institution }) => `${city(area)}${t('comma')}${wor
 /** @param {Api.Payment} one A payment for the person. */
 function payment(one) {
   const cell = (/** @type {string} */ amount, none = '–') => h('td.number', fen(amount) ? money(amount) : h('span.muted', none));
-  const obstacles = one.obstacles;
+  const reasons = one.revised ? relativesReasons(one) : one.obstacles.map(obstacle => whyCash(obstacle, one));
   return h('tr', h('td', when(one)),
     h('td', where(one), paidOutside(one) > 0 && h('p.muted', t('payment.besides', { amount: yuan(paidOutside(one)) })),
-      obstacles.length > 0 && h('p.why', t('overview.cash', { cash: money(one.cash) })),
-      obstacles.map(obstacle => h('p.muted', whyCash(obstacle, one)))),
+      reasons.length > 0 && h('p.why', t(one.revised ? 'revised.then' : 'overview.cash', { cash: money(one.cash) })),
+      reasons.map(words => h('p.muted', words))),
     h('td.number', money(one.amount), refunded(one)),
-    cell(one.own ? one.own.amount : '0', paidOutside(one) ? t('own.unseen') : '–'), cell(one.aid), cell(one.cash));
+    cell(one.own ? one.own.amount : '0', paidOutside(one) || one.revised ? t('own.unseen') : '–'), cell(one.aid),
+    one.revised ? cell('0', t('own.unseen')) : cell(one.cash));
 }
 
 /** @type {(one: Api.Payment, donor: string) => Element[]} The donor's parts of a payment. */

@@ -12,7 +12,7 @@ import { fen, minute, money, monthName, second, t } from './words.js';
 export const seesMonths = () => hasRole('national', 'auditor', 'province');
 
 /** @type {(share: Api.ClearingShare) => Step[]} The steps of a payment's share in the clearing of a month. */
-function clearingOf({ month, payer, payee, amount, stage }) {
+export function clearingOf({ month, payer, payee, amount, stage }) {
   const [from, to] = [payer.slice(0, 2), payee.slice(0, 2)];
   const values = { month: monthName(month), payer: city(payer), payee: city(payee), amount: money(amount.replace('-', '')) };
   const step = { more: t(fen(amount) < 0 ? 'refund.less' : 'life.owes', values),
@@ -37,13 +37,16 @@ function sharesOf({ cash, own, legs }, parts) {
   return shares.filter(Boolean).join(t('list.comma'));
 }
 
+/** @type {(refund: Api.RefundRecord, payment: Api.Payment) => string} Names a recovery, or its reversal. Empty for any other refund. */
+export function recoveryTitle(refund, payment) {
+  const { recovered_by: by, file } = payment.refunds.find(other => other.refund === refund.undoes) || refund;
+  return by ? t(refund.undoes ? 'refund.unrecovered' : 'refund.recovered', { amount: money(refund.amount), office: agencyName(by), file }) : '';
+}
+
 /** @type {(refund: Api.RefundRecord, payment: Api.Payment, parts: Part[]) => Step} A refund, a recovery, or the reversal of one. */
 function refundOf(refund, payment, parts) {
-  const first = payment.refunds.find(other => other.refund === refund.undoes) || refund;
-  const values = { amount: money(refund.amount), office: first.recovered_by && agencyName(first.recovered_by), file: first.file };
-  const [done, undone] = first.recovered_by ? ['refund.recovered', 'refund.unrecovered'] : ['life.refund', 'refund.undone'];
-  return { at: refund.at, id: refund.refund, more: sharesOf(refund, parts),
-    title: t(refund.undoes ? undone : done, values) + (refund.undone ? t('refund.void') : '') };
+  const title = recoveryTitle(refund, payment) || t(refund.undoes ? 'refund.undone' : 'life.refund', { amount: money(refund.amount) });
+  return { at: refund.at, id: refund.refund, more: sharesOf(refund, parts), title: title + (refund.undone ? t('refund.void') : '') };
 }
 
 /** @type {(cancellation: Api.Cancellation) => Step} A cancellation at the province's platform (rule `reversal-cancellation`). */
@@ -61,6 +64,9 @@ const item = ({ title, more, at, id, href, next }) => h('li', { 'data-next': nex
   h('div', h('b', href ? h('a', { href }, title) : title), more && h('p', more)),
   h('code', { title: t('life.place') }, id || ''));
 
+/** @param {Step[]} steps */
+export const timeline = steps => h('section.life', h('h2', t('life')), h('ol', steps.map(item)));
+
 /**
  * @param {Api.Payment} payment
  * @param {Part[]} parts
@@ -77,5 +83,5 @@ export function life(payment, parts, hold) {
     payment.reversed && { title: t('life.reversed') },
     ...payment.clearing.flatMap(clearingOf),
   ];
-  return h('section.life', h('h2', t('life')), h('ol', steps.filter(step => !!step).map(item)));
+  return timeline(steps.filter(step => !!step));
 }

@@ -157,15 +157,19 @@ function lately() {
 
 /** The button that stops the leader. It is only there in a demo. */
 function drill() {
+  // Nodes may also hang without a drill.
+  let isAsked = false, isRunning = false;
   const button = h('button', { type: 'button', hidden: true, onclick: () => {
-    button.disabled = true;
+    button.disabled = isAsked = true;
     stopLeader();
   } }, t('drill'));
   isDemo().then(demo => { button.hidden = !demo; });
   return [button, status => {
     const whole = status.nodes.every(isUp) && leaderOf(status);
     button.disabled = !whole;
-    put(button, whole ? t('drill') : t('drill.running'));
+    if (whole && isRunning) isAsked = false;
+    isRunning = isAsked && !whole;
+    put(button, isRunning ? t('drill.running') : t('drill'));
   }];
 }
 

@@ -1,4 +1,4 @@
-// 结算查询: the life of one payment.
+// 结算查询: the life of one payment, or of a bill that was sent as revisions.
 import { area, city } from './areas.js';
 import { backWords, paidOutside, refunded } from './bill.js';
 import { dailyPage } from './daily.js';
@@ -7,6 +7,7 @@ import { life, seesMonths } from './life.js';
 import { latest, lookup, results } from './lookup.js';
 import { skippedWords, whyCash } from './obstacle.js';
 import { addr, another, answer, asOf, bar, command, facts } from './parts.js';
+import { billHeadline, billLife, rest } from './revisions.js';
 import { saveButton } from './save.js';
 import { seek } from './seek.js';
 import { find, get, hasRole } from './server.js';
@@ -107,16 +108,32 @@ function paymentFacts(payment) {
     ...invoice(payment), day('treated_on'), day('booked_on')]);
 }
 
+/** What stands beside a payment, or beside a bill with its last payment. `record` is either. */
+const beside = (payment, record, header, actionsOf) => h('aside', another(t('payment.another')), payment && [paymentFacts(payment),
+  actionsOf?.(payment),
+  !payment.partial && h('p.links', h('a', { href: `#/proof/${payment.payment}` }, t('payment.check')), receipt(payment))],
+asOf(header), h('details', h('summary', t('raw')), h('pre', JSON.stringify(record, null, 2))));
+
+/** One page for all payments of a bill. It may have none, if its revision of zero has come first. */
+async function showBill(issuer, number, actionsOf) {
+  const { bill, header } = await get(`/v1/bills/${issuer}/${encodeURIComponent(number)}`), [last] = bill.payments;
+  const ids = new Set(bill.payments.flatMap(({ legs }) => legs.map(({ relation }) => relation)));
+  const found = await relationsOf([...ids].map(relation => ({ relation })));
+  const relations = new Map(found.filter(Boolean).map(one => [one.relation, one]));
+  const place = last ? word('occasion', last.usage, { area: area(last.area), year: last.premium_year }) : issuer;
+  return h('div.payment.revised', answer(billHeadline(bill), t('revised.of', { place, number })),
+    h('div.records', rest(bill), billLife(bill, relations)), beside(last, bill, header, actionsOf),
+    command(`gongji query bill ${issuer} ${number}${addr()}`));
+}
+
 async function show(found, actionsOf) {
   const { payment, header } = found;
+  if (payment.revised) return showBill(payment.institution || payment.area.slice(0, 2), payment.bill, actionsOf);
   const relations = await relationsOf(payment.legs);
   const parts = partsOf(payment, relations);
   return h('div.payment', answer(headline(payment, parts), occasion(payment) + partNote(payment), payment.reversed ? 'down' : 'well'),
     split(parts), h('div.records', reasons(payment), life(payment, parts, found.hold)),
-    h('aside', another(t('payment.another')), paymentFacts(payment), actionsOf?.(payment),
-    !payment.partial && h('p.links', h('a', { href: `#/proof/${payment.payment}` }, t('payment.check')), receipt(payment)),
-    asOf(header),
-    h('details', h('summary', t('raw')), h('pre', JSON.stringify(payment, null, 2)))),
+    beside(payment, payment, header, actionsOf),
     command(`gongji query payment ${payment.payment}${addr()}`));
 }
 
@@ -145,8 +162,9 @@ const choose = (payments, institution, reference) => h('div.payment',
 async function paidTo(institution, text, actionsOf) {
   const amount = amountOf(text), filter = `&institution=${institution}${amount && `&amount=${amount}`}`;
   const path = text && `/v1/institutions/${institution}/payments/${encodeURIComponent(text)}`;
-  const { header, payments } = text && await find(path) || { payments: [] };
-  if (payments.length > 1) return choose(payments, institution, text);
+  const { header, payments, is_revised: isRevised } = text && await find(path) || { payments: [] };
+  if (isRevised && payments.every(({ bill }) => bill === text)) return showBill(institution, text, actionsOf);
+  if (new Set(payments.map(one => one.revised ? one.bill : one)).size > 1) return choose(payments, institution, text);
   if (payments.length) return show({ header, payment: payments[0] }, actionsOf);
   const found = text && !amount ? { latest: [] } : await latest(filter);
   if (found.latest.length) return results(found, { institution }, filter);

@@ -90,6 +90,20 @@ export const zh = {
     besides: '另有 {amount} 元在账本之外支付', rest: '账本之外支付 {amount} 元；其余 {rest}',
     'rest.more': '账本之外的部分通常由医保平台从本人账户支付，明细以医保平台为准。',
   },
+  // A bill that was sent as revisions.
+  revised: {
+    aid: '该单据由亲属共济支付 {aid} 元', none: '该单据现无共济支付',
+    recovered: '该单据共济支付 {aid} 元，其中已追回 {recovered} 元', of: '{place}，单据号 {number}。',
+    zero: '最新的第 {revision} 次修订不再申请共济支付',
+    'zero.more': '可能是单据已撤销，也可能是窗口未及时收到应答，改为不用共济支付。具体情况请向开单方查询。',
+    whole: '最新的第 {revision} 次修订申请 {asked} 元，已全部由共济支付',
+    short: '最新的第 {revision} 次修订申请 {asked} 元，其中 {unaided} 元未能共济',
+    unexplained: '账本未记录本次修订未能共济的原因。',
+    till: '账本只记录共济支付。其余部分如何收取或退还，以开单方的记录为准。',
+    paid: '共济支付 {amount} 元', changed: '共济支付变为 {amount} 元', asked: '申请 {amount}', leg: '{donor}支付 {amount}',
+    back: '退回{donor} {amount}', again: '{donor}重新支付 {amount}', replaces: '取代结算 {payment}',
+    then: '当时有 {cash} 元未能共济', lowered: '共济支付已退回 {amount}', gap: '；',
+  },
   // A payment of which the reader sees only what donors have paid.
   partial: {
     '': '共济人支付部分', paid: '为亲属支付 {amount} 元', obstacles: '共济额度未能支付的原因',

@@ -95,7 +95,8 @@ pub async fn read(client: &Client, office: Office, records: &[Record]) -> Result
     Ok(basis)
 }
 
-fn found<T>(answer: std::result::Result<Read<T>, client::Error>) -> Result<Option<T>> {
+/// The value of an answer. None for a record that is missing or hidden.
+pub fn found<T>(answer: std::result::Result<Read<T>, client::Error>) -> Result<Option<T>> {
     match answer {
         Ok(read) => Ok(Some(read.value)),
         Err(client::Error::Absent { .. }) => Ok(None),

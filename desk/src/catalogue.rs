@@ -1,7 +1,7 @@
 //! The verbs without a form of their own. The page makes their forms from the descriptors of the API.
 
 use client::trust::Office;
-use i18n::{chinese, chinese_value, in_chinese};
+use i18n::{chinese, chinese_value, in_chinese, in_english};
 use serde_json::{Value, json};
 use wire::verbs::{Choice, Field, Form, VERBS, Verb};
 
@@ -19,6 +19,49 @@ const OF_PROVINCES_AND_AREAS: &str = "abandon_transfer accept_transfer apply_tra
 const OF_ALL: &str = "enrol_person reverse";
 /// No office is offered these, and nodes refuse them from rule level 8 on. Items of earlier versions may have them.
 const WITHDRAWN: [&str; 2] = ["fund_application", "fund_quota"];
+
+/// The English names of the fields whose names in the API do not explain them. The page adds the unit of a duration.
+const ENGLISH: [(&str, &str); 33] = [
+    ("request_window_ms", "time for which a request is remembered"),
+    ("request_ahead_ms", "time by which a request may be early"),
+    ("proposal_days", "days until a proposal lapses"),
+    ("donors_max", "most donors of one person"),
+    ("own_account_first", "the own account pays first"),
+    ("hold_ms", "time for which money is held"),
+    ("offers", "a new quota must be accepted"),
+    ("offer_return_minute", "time at which open offers return"),
+    ("one_offer_at_a_time", "only one open offer for each donor"),
+    ("raises_per_day", "most quotas that a donor sets in a day"),
+    ("raise_max", "largest quota at a time"),
+    ("closed_from_minute", "no quotas are set from"),
+    ("closed_until_minute", "no quotas are set until"),
+    ("stopped_may_offer", "a donor whose insurance is stopped may set quotas"),
+    ("change_releases", "a change of insurance ends relations"),
+    ("refund_days", "days in which a payment can be refunded"),
+    ("confirm_before_payment", "a line is paid only once both sides confirm it"),
+    ("hard_stop", "aid stops when the prepayment fund is used up"),
+    ("prepayment_percent", "size of a fund, in percent of an average month"),
+    ("prepayment_months", "months in that average"),
+    ("yellow_percent", "yellow alarm of a fund, in percent"),
+    ("red_percent", "red alarm of a fund, in percent"),
+    ("source_days", "working days to send a balance"),
+    ("transfer_days", "working days for a whole transfer"),
+    ("donor_binds_alone", "a donor binds a relative alone"),
+    ("last_bill_days", "days in which bills are paid after a death"),
+    ("floor", "balance that a donor must keep"),
+    ("pays_here", "quotas pay at the area's own institutions"),
+    ("pays_elsewhere", "quotas pay in other areas"),
+    ("pays_premiums", "quotas pay premiums"),
+    ("returns_late", "unused quota returns at the end of the next month"),
+    ("outside", "the province's own book keeps the accounts"),
+    ("application_seconds", "seconds until an application for quota lapses"),
+];
+
+/// The name of a field in the present language.
+pub fn field_name(name: &str) -> String {
+    let english = ENGLISH.iter().find(|(known, _)| *known == name).map(|(_, english)| *english);
+    chinese(name).or(english).map_or_else(|| name.replace('_', " "), str::to_owned)
+}
 
 fn is_for(office: Office, verb: &str) -> bool {
     let lists: &[&str] = match office {
@@ -59,10 +102,10 @@ fn describe_field(field: &Field) -> Value {
         Form::Enum(choices) => ("choice", &choices[..]),
     };
     let choice = |choice: &Choice| json!({"value": choice.name, "label": label(&choice.short, chinese_value(&choice.name))});
-    let names: Vec<&str> = field.path.iter().map(|name| chinese(name).unwrap_or(name)).collect();
+    let names = || field.path.iter().map(|name| field_name(name)).collect::<Vec<_>>().join(" / ");
     json!({
         "path": field.path,
-        "label": label(&field.path.join(" / "), Some(&names.join(" / "))),
+        "label": label(&in_english(names), Some(&names())),
         "comment": field.comment,
         "form": form,
         "choices": choices.iter().map(choice).collect::<Value>(),

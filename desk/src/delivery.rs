@@ -3,11 +3,12 @@
 //! Their request ids are in the store, so they may be sent any number of times, also by a later process. What may have reached
 //! the ledger stays unknown until the ledger itself says what became of it.
 
-use crate::draft;
 use crate::item::{Item, State};
 use crate::results::{self, is_refusal};
+use crate::versions;
 use client::{Client, Outcome, Prepared, Reason};
 use proto::v1 as pb;
+use serde_json::Value;
 use std::collections::HashMap;
 use std::time::{Duration, SystemTime};
 use tokio::time::sleep;
@@ -82,20 +83,21 @@ impl Delivery {
         }
     }
 
-    /// True if the item replaces a setting that has changed since its review. Unless an earlier attempt has done that,
-    /// another one would undo somebody's change.
+    /// True if somebody else has changed the setting that the item replaces since its review. An attempt would undo that.
     async fn has_setting_changed(&mut self) -> crate::error::Result<bool> {
-        if std::mem::take(&mut self.is_reviewed) || self.item.replacement().is_none() {
-            return Ok(false);
-        }
-        Ok(!draft::changed_steps(&self.client, &self.item).await?.is_empty())
+        let is_reviewed = std::mem::take(&mut self.is_reviewed);
+        let seen = self.item.basis.first().and_then(Value::as_array).filter(|_| !is_reviewed);
+        let (Some(setting), Some(seen)) = (self.item.setting(), seen) else { return Ok(false) };
+        let present = setting.read(&self.client.on_behalf_of(&self.item.maker_name())).await?;
+        let own = self.item.steps.iter().filter_map(|step| setting.complete(step.call().1));
+        Ok(versions::has_others(&present, seen, &own.collect::<Vec<_>>()))
     }
 
-    /// The steps to send now. Those of a clearing go together. Any other one goes only when all before it were done.
+    /// The steps to send now. Those of a clearing or a case go together. Any other one goes only when all before it were done.
     fn due_steps(&self) -> Vec<usize> {
         let steps = &self.item.steps;
         let unanswered = (0..steps.len()).filter(|step| steps[*step].result.is_none());
-        if self.item.month.is_some() {
+        if self.item.is_divisible() {
             unanswered.collect()
         } else if steps.iter().filter_map(|step| step.result.as_ref()).any(is_refusal) {
             Vec::new()
@@ -198,6 +200,7 @@ pub fn outcome(item: &Item) -> State {
     let results = item.steps.iter().filter_map(|step| step.result.as_ref());
     match results.filter(|result| !is_refusal(result)).count() {
         0 => State::Refused,
+        _ if item.application_id().is_some() => State::Applied,
         done if done == item.steps.len() => State::Done,
         _ => State::PartlyDone,
     }

@@ -1,10 +1,11 @@
 //! The desk: everything that its requests share.
 
+use crate::download::Downloads;
 use crate::key_check::{self, KeyFault};
 use crate::settings::{Settings, listed_logins};
 use crate::sign_in::{Credentials, SignInFailure};
 use crate::staff::staff_name;
-use crate::statement::Statements;
+use crate::statement::KnownPayees;
 use crate::store::Store;
 use crate::workflow::Workflow;
 use client::trust::{Job, Name, Purpose};
@@ -40,7 +41,8 @@ pub struct Desk {
     /// The folder that replaces the pages in the program.
     pub(crate) console_files: Option<PathBuf>,
     pub(crate) workflow: Arc<Workflow>,
-    pub(crate) statements: Statements,
+    pub(crate) downloads: Downloads,
+    pub(crate) payees: KnownPayees,
     /// Held while a risk report is made, because each one keeps a sum for every patient of a month.
     pub(crate) risk_report: tokio::sync::Mutex<()>,
     /// The time of the last warning about each subject.
@@ -73,7 +75,8 @@ impl Desk {
             settings: settings.clone(),
             workflow: Arc::new(Workflow::new(client.clone(), store, settings.approve_gifts_above)),
             client,
-            statements: Statements::new(&settings.data_dir),
+            downloads: Downloads::new(&settings.data_dir),
+            payees: KnownPayees::default(),
             risk_report: Default::default(),
             warned: Mutex::default(),
             person_key,

@@ -4,9 +4,9 @@ use crate::basis::{self, Record};
 use crate::error::{Error, Result};
 use crate::identity_number;
 use crate::item::{Item, State, Step};
-use crate::results;
 use crate::staff::Clerk;
 use crate::verbs::Rule;
+use crate::{particulars, results};
 use client::trust::Office;
 use client::{Caller, Client, Outcome, Read, Reason, RequestId};
 use futures::{StreamExt, TryStreamExt, stream};
@@ -14,7 +14,7 @@ use i18n::tr;
 use proto::v1::transaction::Call;
 use proto::v1::{self as pb};
 use serde::Deserialize;
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::SystemTime;
 use uuid::Uuid;
@@ -84,6 +84,10 @@ pub fn parse(maker: &Clerk, typed: Typed) -> Result<Item> {
         drafted_at_index: None,
         masks: BTreeMap::new(),
         references: typed.references.into_iter().map(check_reference).collect::<Result<_>>()?,
+        same_references: BTreeMap::new(),
+        concern: None,
+        particulars: None,
+        application: None,
     })
 }
 
@@ -147,7 +151,24 @@ fn canonical(typed: pb::Transaction, office: Office) -> Result<pb::Transaction> 
     let whole = pb::Transaction { request_id, caller: Some((&caller).into()), ..typed };
     let read = wire::transaction_from_proto(&whole)
         .map_err(|error| Error::malformed(&error.field, &error.problem))?;
+    check_limits(&read.call)?;
     Ok(pb::Transaction { request_id: String::new(), ..wire::transaction_to_proto(&read) })
+}
+
+/// The ledger refuses a parameter outside its limits without naming it.
+fn check_limits(call: &ledger::Call) -> Result<()> {
+    let fault = match call {
+        ledger::Call::SetPolicy(verb) => {
+            verb.policy.out_of_range().map(|(name, limits)| (format!("policy.{name}"), limits))
+        }
+        ledger::Call::SetAccountKeeping(verb) => {
+            let limits = 1..=u64::from(ledger::limits::MAX_APPLICATION_SECONDS);
+            let wrong = verb.application_seconds.filter(|seconds| !limits.contains(&u64::from(*seconds)));
+            wrong.map(|_| ("application_seconds".to_owned(), limits))
+        }
+        _ => None,
+    };
+    fault.map_or(Ok(()), |(field, limits)| Err(Error::out_of_range(&field, limits)))
 }
 
 fn belong_together(steps: &[Checked]) -> bool {
@@ -169,8 +190,8 @@ impl Checked {
     }
 }
 
-/// Adds the basis and the forecasts to a new item.
-pub async fn complete(client: &Client, item: &mut Item) -> Result<()> {
+/// Adds the basis, the forecasts and the particulars to a new item.
+pub async fn complete(client: &Client, maker: &Clerk, item: &mut Item) -> Result<()> {
     item.basis = read_basis(client, item).await?;
     // A city's clerk prepares this in the province's name, so the ledger cannot check that the person is the city's.
     if item.caller != item.office && item.basis.iter().any(|person| person["area"] != item.office.to_string())
@@ -178,8 +199,26 @@ pub async fn complete(client: &Client, item: &mut Item) -> Result<()> {
         return Err(wrong_office());
     }
 
-    let sender = client.on_behalf_of(&item.sender());
-    let forecasts = stream::iter(0..item.steps.len()).map(|step| forecast(&sender, &item.steps[step]));
+    carry_forward(maker, item)?;
+    forecast_all(&client.on_behalf_of(&item.sender()), item).await?;
+    item.particulars = Some(particulars::read(&client.on_behalf_of(&item.maker_name()), item).await?);
+    Ok(())
+}
+
+/// Adds a step for each scheduled version of a setting that would undo the item's change.
+fn carry_forward(maker: &Clerk, item: &mut Item) -> Result<()> {
+    let (Some(setting), Some(replacement)) = (item.setting(), item.replacement()) else { return Ok(()) };
+    let verb = item.steps[0].call().0.to_owned();
+    for version in setting.carried_forward(&replacement) {
+        item.steps.push(check_transaction(maker, &json!({&verb: version}))?.to_step());
+        item.basis.push(item.basis[0].clone());
+    }
+    Ok(())
+}
+
+/// Replaces the forecasts of an item by those of this moment.
+pub async fn forecast_all(sender: &Client, item: &mut Item) -> Result<()> {
+    let forecasts = stream::iter(0..item.steps.len()).map(|step| forecast(sender, &item.steps[step]));
     let forecasts: Vec<Read<Outcome>> = forecasts.buffered(PARALLEL_FORECASTS).try_collect().await?;
     item.drafted_at_index = forecasts.iter().map(|forecast| forecast.index).max();
     for (place, (step, Read { value: forecast, .. })) in item.steps.iter_mut().zip(forecasts).enumerate() {
@@ -196,8 +235,8 @@ pub async fn complete(client: &Client, item: &mut Item) -> Result<()> {
     Ok(())
 }
 
-/// The steps whose records or promises are not those of the draft any more. Each line of a clearing stands for itself, and
-/// the steps of any other item stand or fall together.
+/// The steps whose records or promises are not those of the draft any more. Unless the item is divisible, they stand or
+/// fall together.
 pub async fn changed_steps(client: &Client, item: &Item) -> Result<Vec<usize>> {
     let all = 0..item.steps.len();
     let sender = client.on_behalf_of(&item.sender());
@@ -207,9 +246,9 @@ pub async fn changed_steps(client: &Client, item: &Item) -> Result<Vec<usize>> {
         }
     }
     let basis = read_basis(client, item).await?;
-    let has_changed = |step: &usize| match item.month {
-        Some(_) => basis.get(*step) != item.basis.get(*step) || item.steps[*step].result.is_some(),
-        None => basis != item.basis,
+    let has_changed = |step: &usize| match item.is_divisible() {
+        true => basis.get(*step) != item.basis.get(*step) || item.steps[*step].result.is_some(),
+        false => basis != item.basis,
     };
     Ok(all.filter(has_changed).collect())
 }

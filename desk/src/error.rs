@@ -1,5 +1,6 @@
 //! The errors with which the desk answers. Each has a reason for programs, and a text in both languages.
 
+use crate::catalogue::field_name;
 use crate::results::reason_text;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
@@ -7,6 +8,7 @@ use i18n::relayed::FIELD;
 use i18n::{in_chinese, in_english, tr};
 use runtime::mask::replace_secrets;
 use serde_json::{Value, json};
+use std::ops::RangeInclusive;
 use tonic::Code;
 use uuid::Uuid;
 
@@ -47,6 +49,14 @@ impl Error {
         let field = path.split_once('.').map_or(path, |(_, inside)| inside);
         let name = field.rsplit('.').next().unwrap_or_default();
         Error::bad_request("MALFORMED", || describe(name, problem)).at(field)
+    }
+
+    /// The error for a number outside its limits. The page has them in the units of its form.
+    pub fn out_of_range(field: &str, limits: RangeInclusive<u64>) -> Error {
+        let (least, most) = limits.into_inner();
+        let name = field.rsplit('.').next().unwrap_or_default();
+        let text = || tr!("{name} must be between {least} and {most}", field_name(name), least, most);
+        Error::bad_request("OUT_OF_RANGE", text).at(field).with("limits", json!([least, most]))
     }
 
     /// The error for an address that has nothing, or nothing that this person may see.
@@ -91,8 +101,7 @@ fn describe(name: &str, problem: &str) -> String {
     } else if problem.starts_with("is not a case number") {
         tr!("write the case number with 1 to 24 letters, digits and hyphens, or like 豫医保异〔2026〕3号")
     } else {
-        let name = i18n::chinese(name).unwrap_or(name);
-        tr!("{name} {problem}", name, FIELD.translate(problem))
+        tr!("{name} {problem}", field_name(name), FIELD.translate(problem))
     }
 }
 

@@ -4,7 +4,8 @@
 //! relatives or donors get round the threshold.
 
 use crate::error::Result;
-use crate::item::{Item, State};
+use crate::funding;
+use crate::item::{Concern, Item, State};
 use crate::store::{Search, Store};
 use client::{Client, Yuan};
 use proto::v1::transaction::Call;
@@ -35,58 +36,54 @@ fn gift_of(item: &Item) -> Option<Gift> {
     if is_direct { Some(Gift::Account) } else { (kinship == Kinship::Spouse).then_some(Gift::Marriage) }
 }
 
-/// True for a large gift, and for a second spouse. Before a release, the caller holds the locks of the item's persons.
-pub async fn needs_approval(
+/// Finds a large gift, direct aid, or a second spouse. Before a release, the caller holds the locks of the item's persons.
+pub async fn concern(
     client: &Client,
     store: &Arc<Store>,
     item: &Item,
     threshold: Yuan,
-) -> Result<bool> {
-    let client = client.on_behalf_of(&item.maker_name());
+) -> Result<Option<Concern>> {
+    let maker = client.on_behalf_of(&item.maker_name());
     if let Some(Call::AcceptRelation(verb)) = item.steps[0].message().call {
-        return Ok(client.relation(verb.relation).await?.value.direct.is_some());
+        return Ok(maker.relation(verb.relation).await?.value.direct.map(|_| Concern::DirectAid));
     }
-    let Some(gift) = gift_of(item) else { return Ok(false) };
+    let Some(gift) = gift_of(item) else { return Ok(None) };
     let parties = item.persons();
     for person in &parties {
-        let earlier = recent_items(store, person).await?;
-        let is_suspect = match gift {
-            Gift::Account => true,
+        let earlier = recent_items(client, store, person).await?;
+        let concern = match gift {
+            Gift::Account => Some(Concern::DirectAid),
             Gift::Quota(fen) => {
                 let given = |item| if let Some(Gift::Quota(fen)) = gift_of(item) { fen } else { 0 };
-                earlier.iter().map(given).fold(fen, u64::saturating_add) > threshold.fen()
+                let sum = earlier.iter().map(given).fold(fen, u64::saturating_add);
+                (sum > threshold.fen()).then(|| Concern::LargeGift {
+                    person: person.clone(),
+                    sum: wire::format_fen(sum.into()),
+                    threshold: threshold.to_string(),
+                })
             }
             // The ledger hides the relations of another office's person, but the desk knows whom it has bound.
             Gift::Marriage => {
                 let married = earlier.iter().filter(|other| gift_of(other) == Some(Gift::Marriage));
-                let known: Vec<String> = married.flat_map(Item::persons).collect();
-                known
-                    .iter()
-                    .chain(&married_couples(&client, person).await?)
-                    .any(|spouse| !parties.contains(spouse))
+                let mut spouses: Vec<String> = married.flat_map(Item::persons).collect();
+                spouses.extend(married_couples(&maker, person).await?);
+                spouses.iter().any(|spouse| !parties.contains(spouse)).then_some(Concern::SecondSpouse)
             }
         };
-        if is_suspect {
-            return Ok(true);
+        if concern.is_some() {
+            return Ok(concern);
         }
     }
-    Ok(false)
+    Ok(None)
 }
 
 /// The items about a person that were done, or may still be.
-async fn recent_items(store: &Arc<Store>, person: &str) -> Result<Vec<Item>> {
-    let mut search =
+async fn recent_items(client: &Client, store: &Arc<Store>, person: &str) -> Result<Vec<Item>> {
+    let search =
         Search { term: Some(person.into()), from: Some(SystemTime::now() - WINDOW), ..Search::default() };
-    let mut items = Vec::new();
-    loop {
-        let counts = |item: &Item| matches!(item.state, State::Waiting | State::Unknown | State::Done);
-        let page = store.search(search.clone(), counts).await?;
-        items.extend(page.items);
-        search.before = page.next;
-        if page.next.is_none() {
-            return Ok(items);
-        }
-    }
+    let mut items = funding::with_answers(client, store, store.search_all(search).await?).await?;
+    items.retain(|item| matches!(item.state, State::Waiting | State::Unknown | State::Applied | State::Done));
+    Ok(items)
 }
 
 /// Both parties of each relation that a person has with a spouse.

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! draft ──► waiting ──► unknown ──► done, refused, partly_done
-//!   │ └────────┼───────────▲
+//!   │ └────────┼──────────▲ └─────► applied ──► done, declined
 //!   └──────────┴──► withdrawn, outdated, rejected
 //! ```
 //!
@@ -10,10 +10,11 @@
 
 use crate::results::is_refusal;
 use crate::staff::{Clerk, Role, staff_name};
-use crate::versions::{Replacement, Setting};
+use crate::versions::{self, Replacement, Setting};
 use client::trust::{Name, Office};
 use client::{Prepared, RequestId};
 use proto::v1 as pb;
+use runtime::text::to_half_width;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
@@ -37,6 +38,10 @@ pub enum State {
     Waiting,
     /// It is released for sending, and may have reached the ledger.
     Unknown,
+    /// The ledger has taken its application for quota, and the desk has no answer of the province's book yet.
+    Applied,
+    /// That book has declined the application, or has let it lapse.
+    Declined,
     Done,
     Refused,
     PartlyDone,
@@ -55,6 +60,21 @@ pub enum Outdated {
     Records,
     /// Its maker has lost the role, or has left the office.
     Maker,
+}
+
+/// The reason why work that one clerk may usually finish needs a second person.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "kind", rename_all = "snake_case")]
+pub enum Concern {
+    /// With it, the quotas of a person within 30 days are above the threshold. Amounts are in yuan.
+    LargeGift {
+        person: String,
+        sum: String,
+        threshold: String,
+    },
+    /// It opens a whole account without a quota.
+    DirectAid,
+    SecondSpouse,
 }
 
 /// What a person can do with an item.
@@ -132,12 +152,24 @@ pub struct Item {
     /// The bank's reference of each transfer, by the payee's province.
     #[serde(default)]
     pub references: BTreeMap<String, String>,
+    /// The earlier items that have marked a payment with one of its references, by the reference.
+    #[serde(default)]
+    pub same_references: BTreeMap<String, String>,
+    #[serde(default)]
+    pub concern: Option<Concern>,
+    /// What its slip names of relations and payments, by their ids. None in an item of 0.6.0 or before.
+    #[serde(default)]
+    pub particulars: Option<BTreeMap<String, Value>>,
+    /// Its application for quota, once the province's book has answered that or it has lapsed.
+    #[serde(default)]
+    pub application: Option<Value>,
 }
 
 impl State {
-    /// The states in which an item may end.
-    pub const OUTCOMES: [State; 7] = [
+    /// The states in which the work on an item may end.
+    pub const OUTCOMES: [State; 8] = [
         State::Done,
+        State::Applied,
         State::Refused,
         State::PartlyDone,
         State::Rejected,
@@ -152,6 +184,8 @@ impl State {
             State::Draft => "draft",
             State::Waiting => "waiting",
             State::Unknown => "unknown",
+            State::Applied => "applied",
+            State::Declined => "declined",
             State::Done => "done",
             State::Refused => "refused",
             State::PartlyDone => "partly_done",
@@ -169,6 +203,32 @@ impl From<&Clerk> for Signer {
 }
 
 impl Step {
+    /// Its verb, and the fields of that.
+    pub fn call(&self) -> (&str, &Value) {
+        let mut parts = self.transaction.as_object().into_iter().flatten();
+        let (verb, fields) = parts.find(|(name, _)| *name != "caller").expect("the desk has checked it");
+        (verb, fields)
+    }
+
+    /// Its events of a kind: those of the result, or else of the forecast.
+    pub fn events(&self, kind: &str) -> impl Iterator<Item = &Value> {
+        let outcome = self.result.as_ref().or(self.forecast.as_ref());
+        let events = outcome.and_then(|outcome| outcome["events"].as_array());
+        events.into_iter().flatten().filter_map(move |event| event.get(kind))
+    }
+
+    /// The id of its decision.
+    pub fn decision(&self) -> Option<String> {
+        let result = self.result.as_ref()?;
+        let index = result["index"].as_str().filter(|index| *index != "0")?;
+        Some(format!("{index}-{}", result["place"].as_u64().unwrap_or_default()))
+    }
+
+    /// The yuan that it recovers.
+    pub fn recovered(&self) -> Option<&str> {
+        self.events("refunded").next()?["amount"].as_str()
+    }
+
     /// The message of the API, without a request id.
     pub fn message(&self) -> pb::Transaction {
         let read = JsonCodec::of("Transaction").read(&self.transaction.to_string());
@@ -192,6 +252,25 @@ impl Item {
         self.state == State::Unknown && !self.is_given_up
     }
 
+    /// True if each step stands for itself: the lines of a clearing, and the recoveries of a case.
+    pub fn is_divisible(&self) -> bool {
+        self.month.is_some() || self.steps[0].call().0 == "recover"
+    }
+
+    /// The id of the application for quota that it has made. A result that was found by a search has no events.
+    pub fn application_id(&self) -> Option<String> {
+        let step = &self.steps[0];
+        let events = |outcome: &Option<Value>| outcome.as_ref()?["events"].as_array().cloned();
+        let events = events(&step.result).filter(|events| !events.is_empty()).or(events(&step.forecast))?;
+        step.decision().filter(|_| events.iter().any(|event| event.get("application_made").is_some()))
+    }
+
+    /// The bank's reference of a step that marks a payment. For a single province, it is the note.
+    pub fn reference_of(&self, step: &Step) -> Option<&String> {
+        let ("pay_clearing", fields) = step.call() else { return None };
+        self.references.get(fields["payee"].as_str()?.get(..2)?).or(self.note.as_ref())
+    }
+
     /// True for a draft or a waiting item whose time is over.
     pub fn is_too_old(&self) -> bool {
         let lifetime = match self.state {
@@ -208,20 +287,21 @@ impl Item {
         self.basis
             .iter()
             .chain(self.steps.iter().map(|step| &step.transaction))
+            .chain(self.particulars.iter().flat_map(BTreeMap::values))
             .for_each(|value| add_ids(value, &mut ids));
         ids
     }
 
-    /// The texts by which a search finds it, in small letters.
+    /// The texts by which a search finds it, as `search_key` writes them.
     pub fn search_terms(&self) -> BTreeSet<String> {
-        let fields =
-            self.steps.iter().filter_map(|step| step.transaction.as_object()).flat_map(|verb| verb.values());
-        let case_numbers = fields.filter_map(|fields| fields["file"].as_str().map(str::to_owned));
-        let pays = self.steps.iter().any(|step| step.transaction.get("pay_clearing").is_some());
+        let fields = self.steps.iter().map(|step| step.call().1);
+        let named = fields.flat_map(|fields| [&fields["file"], &fields["party"]["institution"]]);
+        let paid = self.particulars.iter().flat_map(BTreeMap::values).map(|record| &record["institution"]);
+        let pays = self.steps.iter().any(|step| step.call().0 == "pay_clearing");
         let paid_month = self.month.as_ref().filter(|_| pays).map(|month| format!("paid {month}"));
-        let texts =
-            self.note.iter().chain(self.references.values()).cloned().chain(case_numbers).chain(paid_month);
-        texts.chain(self.persons()).chain([self.id.to_string()]).map(|term| term.to_lowercase()).collect()
+        let codes = named.chain(paid).filter_map(Value::as_str).map(str::to_owned);
+        let texts = self.note.iter().chain(self.references.values()).cloned().chain(codes).chain(paid_month);
+        texts.chain(self.persons()).chain([self.id.to_string()]).map(|text| search_key(&text)).collect()
     }
 
     /// The name under which the nodes know the maker.
@@ -289,11 +369,27 @@ impl Item {
         }
     }
 
-    /// What it does to a setting. Items of 0.5.0 have not kept the versions.
+    /// The setting that it changes.
+    pub fn setting(&self) -> Option<Setting> {
+        let (verb, fields) = self.steps[0].call();
+        Setting::of(verb, fields)
+    }
+
+    /// What it does to a setting. The later versions are as it leaves them. Items of 0.5.0 have not kept the versions.
     pub fn replacement(&self) -> Option<Replacement> {
-        let versions = self.basis.first()?.as_array()?;
-        let mut parts = self.steps.first()?.transaction.as_object()?.iter();
-        parts.find_map(|(verb, fields)| Setting::of(verb, fields)?.replacement(fields, versions))
+        let setting = self.setting()?;
+        let mut replacement = setting.replacement(self.steps[0].call().1, self.basis.first()?.as_array()?)?;
+        for carried in self.steps[1..].iter().filter_map(|step| setting.complete(step.call().1)) {
+            let same_date = |version: &&mut Value| versions::start(version) == versions::start(&carried);
+            replacement.later.iter_mut().filter(same_date).for_each(|version| *version = carried.clone());
+        }
+        Some(replacement)
+    }
+
+    /// The yuan that its steps recover, as far as the ledger has said so.
+    fn recovered(&self) -> Option<String> {
+        let amounts = self.steps.iter().filter_map(Step::recovered).filter_map(spreadsheet::yuan::parse);
+        amounts.reduce(|sum, fen| sum + fen).map(wire::format_fen)
     }
 
     /// The item as a person's page gets it.
@@ -321,11 +417,21 @@ impl Item {
             "replacement": self.replacement(),
             "masks": self.masks,
             "references": self.references,
+            "same_references": self.same_references,
+            "concern": self.concern,
+            "particulars": self.particulars,
+            "application": self.application,
+            "recovered": self.recovered(),
             "checker_note": check.and_then(|check| check.note.as_ref()),
             "may": self.actions_of(viewer),
             "steps": self.steps.iter().map(step).collect::<Vec<_>>(),
         }))
     }
+}
+
+/// A text as a search compares it: neither the case of letters nor their width counts.
+pub fn search_key(text: &str) -> String {
+    to_half_width(text).trim().to_lowercase()
 }
 
 fn add_ids(value: &Value, ids: &mut BTreeSet<String>) {

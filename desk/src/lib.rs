@@ -6,8 +6,10 @@
 //!   `key_check` makes sure that the key for this is the ledger's.
 //! * An `item` is one piece of work. `verbs` says who may do what, and `draft` makes an item of what a clerk has typed.
 //! * `workflow` takes an item through its states. `basis` notices when the records behind it have changed.
+//!   `particulars` keeps what its slip names, and `funding` learns whether a province's book has agreed to a quota.
 //! * `catalogue` describes the verbs of the shared form, and `gifts` finds the gifts that need a second person.
 //! * `store` keeps items on disk, and `delivery` sends each one to the ledger until its outcome is known.
+//! * `statement` and `export` write files, which `download` sends.
 //! * `monitor` has the metrics and the health checks.
 //!
 //! Identity numbers never reach a node, the store, the log or an error. Items keep the masks that `cards` makes of them.
@@ -18,10 +20,13 @@ mod cards;
 mod catalogue;
 mod delivery;
 mod desk;
+mod download;
 mod draft;
 mod error;
 #[cfg(test)]
 mod examples;
+mod export;
+mod funding;
 mod gifts;
 mod identity_number;
 mod item;
@@ -29,6 +34,7 @@ pub mod key_check;
 #[cfg(test)]
 mod manual;
 mod monitor;
+mod particulars;
 mod restored;
 mod results;
 mod routes;

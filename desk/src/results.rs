@@ -1,6 +1,7 @@
 //! Writes the outcomes of transactions as the HTTP API of the nodes does.
 
 use client::{Outcome, ReasonText, Receipt};
+use i18n::tr;
 use proto::v1::{self as pb, Reason};
 use serde_json::{Value, json};
 use wire::json::JsonCodec;
@@ -43,14 +44,20 @@ pub fn to_json(result: &pb::Result) -> Value {
     json
 }
 
-/// The result of a line that the desk leaves out.
-pub fn skipped() -> Value {
-    let text = || {
-        i18n::tr!("the line has changed since the item was prepared, such as by a dispute, and was left out")
+/// The result of a step with this verb that the desk leaves out, because its records have changed.
+pub fn skipped(verb: &str) -> Value {
+    let text = || match verb {
+        "recover" => {
+            tr!("the payment has changed since the item was prepared, such as by a refund, and was left out")
+        }
+        _ if verb.ends_with("_clearing") || verb == "confirm_recall" => {
+            tr!("the line has changed since the item was prepared, such as by a dispute, and was left out")
+        }
+        _ => tr!("the records have changed since the item was prepared, so it must be made anew"),
     };
     json!({
         "outcome": pb::Outcome::Refused.as_str_name(),
-        "reason": "LINE_CHANGED",
+        "reason": "RECORD_CHANGED",
         "reason_text": {"zh": i18n::in_chinese(text), "en": i18n::in_english(text)},
     })
 }

@@ -167,6 +167,19 @@ impl Store {
         self.with_file(move |_, file| file.search(&search, is_wanted)).await
     }
 
+    /// All items of a search that finds few.
+    pub async fn search_all(self: &Arc<Self>, mut search: Search) -> Result<Vec<Item>> {
+        let mut items = Vec::new();
+        loop {
+            let page = self.search(search.clone(), |_| true).await?;
+            items.extend(page.items);
+            search.before = page.next;
+            if page.next.is_none() {
+                return Ok(items);
+            }
+        }
+    }
+
     /// Removes the drafts and the finished items from before these times. Requests go on in between.
     pub async fn purge(
         self: &Arc<Self>,

@@ -7,8 +7,12 @@ use client::{Client, Error};
 use proto::v1 as pb;
 use serde::Serialize;
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 use std::time::SystemTime;
 use wire::json::JsonCodec;
+
+/// The fields that name a setting. The versions that the ledger returns may lack them.
+const KEYS: [&str; 4] = ["province", "area", "premium", "year"];
 
 /// One setting, such as the terms of one area.
 #[derive(Clone, Debug)]
@@ -33,7 +37,7 @@ pub struct Replacement {
 impl Setting {
     /// The setting that a transaction with these fields replaces, if any.
     pub fn of(verb: &str, fields: &Value) -> Option<Setting> {
-        let [province, area, premium, year] = ["province", "area", "premium", "year"].map(|name| {
+        let [province, area, premium, year] = KEYS.map(|name| {
             fields[name].to_string().replace(|c: char| !c.is_ascii_alphanumeric() && c != '_', "")
         });
         let (path, pointer) = match verb {
@@ -81,8 +85,29 @@ impl Setting {
         Some(Replacement { before: earlier.last()?.clone(), later: later.to_vec(), after })
     }
 
+    /// The later versions that must be set again, so that none of them brings back a value that a replacement changes.
+    /// A version that has changed such a value itself keeps its own.
+    pub(crate) fn carried_forward(&self, replacement: &Replacement) -> Vec<Value> {
+        // These have a single value, which each version has chosen.
+        if ["set_tariff", "set_area_open"].contains(&self.verb.as_str()) {
+            return Vec::new();
+        }
+        let mut old = with_keys(&replacement.before, &replacement.after);
+        let mut new = replacement.after.clone();
+        let mut changed = Vec::new();
+        for version in by_date(&replacement.later).into_values() {
+            let version = with_keys(version, &replacement.after);
+            new = merge(&old, &new, &version);
+            if new != version {
+                changed.push(new.clone());
+            }
+            old = version;
+        }
+        changed
+    }
+
     /// Adds the values that absent fields stand for.
-    fn complete(&self, fields: &Value) -> Option<Value> {
+    pub(crate) fn complete(&self, fields: &Value) -> Option<Value> {
         let mut whole = match self.verb.as_str() {
             "set_policy" => json!({"policy": {"raise_max": "0.00"}}),
             "set_province_terms" => json!({"terms": {}}),
@@ -97,6 +122,37 @@ impl Setting {
         let message: pb::Transaction = codec.read(&json!({&self.verb: whole}).to_string()).ok()?;
         Some(codec.write(&message)[&self.verb].take())
     }
+}
+
+/// True if the present versions have one that is neither among those that were seen, nor among one's own.
+pub(crate) fn has_others(present: &[Value], seen: &[Value], own: &[Value]) -> bool {
+    let [seen, own] = [seen, own].map(by_date);
+    by_date(present).into_iter().any(|(date, version)| {
+        let mut known = seen.get(&date).into_iter().chain(own.get(&date));
+        !known.any(|other| with_keys(version, other) == **other)
+    })
+}
+
+/// The versions that count: the last one of each date.
+fn by_date(versions: &[Value]) -> BTreeMap<Option<SystemTime>, &Value> {
+    versions.iter().map(|version| (start(version), version)).collect()
+}
+
+/// A version with the keys of another.
+fn with_keys(version: &Value, other: &Value) -> Value {
+    let mut version = version.clone();
+    for key in KEYS.into_iter().filter(|key| other.get(key).is_some()) {
+        version[key] = other[key].clone();
+    }
+    version
+}
+
+/// A later version after its predecessor has changed from `old` to `new`. It follows in each value that it had inherited.
+fn merge(old: &Value, new: &Value, later: &Value) -> Value {
+    let Some(fields) = later.as_object() else { return if later == old { new } else { later }.clone() };
+    let names = fields.keys().chain(new.as_object().into_iter().flat_map(|fields| fields.keys()));
+    let merged = names.map(|name| (name.clone(), merge(&old[name], &new[name], &later[name])));
+    merged.filter(|(name, value)| !value.is_null() || later.get(name) == Some(value)).collect()
 }
 
 fn overlay(base: &mut Value, top: &Value) {
@@ -114,4 +170,35 @@ pub fn start(version: &Value) -> Option<SystemTime> {
 /// The time in a field of a version.
 pub fn time_in(version: &Value, field: &str) -> Option<SystemTime> {
     version[field].as_str()?.parse::<prost_types::Timestamp>().ok()?.try_into().ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_change_lasts_until_a_version_that_has_changed_the_same_value() {
+        let setting = Setting::of("set_province_terms", &json!({"province": "32"})).expect("a setting");
+        let version = |month: u8, terms: Value| {
+            let fields = json!({"effective": format!("2099-0{month}-01T00:00:00Z"), "terms": terms});
+            setting.complete(&fields).expect("a version")
+        };
+        let versions = [
+            version(1, json!({"raise_max": "100.00"})),
+            version(3, json!({"raise_max": "100.00", "direct_aid": true})),
+            version(4, json!({"raise_max": "100.00", "direct_aid": true, "raises_per_day": 9})),
+            version(5, json!({"raise_max": "500.00", "direct_aid": true, "raises_per_day": 9})),
+        ];
+        let mut february = version(2, json!({"raises_per_day": 3}));
+        february["province"] = "32".into();
+        let carried = setting.carried_forward(&setting.replacement(&february, &versions).expect("fields"));
+        let expected = [
+            version(3, json!({"direct_aid": true, "raises_per_day": 3})),
+            version(4, json!({"direct_aid": true, "raises_per_day": 9})),
+        ];
+        assert_eq!(carried, expected.each_ref().map(|version| with_keys(version, &february)));
+
+        let present = [&versions[..], &expected[..1]].concat();
+        assert!(!has_others(&present, &versions, &carried) && has_others(&present, &versions, &[]));
+    }
 }

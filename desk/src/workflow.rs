@@ -4,11 +4,11 @@ use crate::cards::Cards;
 use crate::delivery::Delivery;
 use crate::draft::{self, Typed};
 use crate::error::{Error, Result};
-use crate::item::{Action, Check, Item, ItemId, Outdated, State};
-use crate::staff::{Clerk, Role};
-use crate::store::{Store, Updated};
+use crate::item::{Action, Check, Concern, Item, ItemId, Outdated, State, search_key};
+use crate::staff::{Clerk, Role, staff_name};
+use crate::store::{Search, Store, Updated};
 use crate::subject_locks::SubjectLocks;
-use crate::{gifts, restored, results};
+use crate::{funding, gifts, particulars, restored, results};
 use axum::http::StatusCode;
 use client::{Client, Yuan};
 use i18n::tr;
@@ -54,7 +54,7 @@ pub struct Command {
 /// What the last check before a step forward has found.
 enum Review {
     Outdated(Outdated),
-    Current { changed_steps: Vec<usize>, needs_approval: bool },
+    Current { changed_steps: Vec<usize>, concern: Option<Concern> },
 }
 
 impl Workflow {
@@ -76,25 +76,68 @@ impl Workflow {
     pub async fn draft(&self, maker: &Clerk, typed: Typed) -> Result<Item> {
         let mut item = draft::parse(maker, typed)?;
         self.refuse_if_in_progress(&item)?;
-        draft::complete(&self.client.within(QUERY_DEADLINE), &mut item).await?;
-        item.needs_approval = self.needs_approval(&item).await?;
+        draft::complete(&self.client.within(QUERY_DEADLINE), maker, &mut item).await?;
+        item.concern = self.concern(&item).await?;
+        item.needs_approval |= item.concern.is_some();
+        item.same_references = self.same_references(&item).await?;
         let persons = item.persons();
         item.masks = self.cards.masks_of(&maker.login);
         item.masks.retain(|person, _| persons.contains(person));
         self.store.insert(item).await
     }
 
-    async fn needs_approval(&self, item: &Item) -> Result<bool> {
+    async fn concern(&self, item: &Item) -> Result<Option<Concern>> {
         if item.needs_approval || item.is_forecast_refused() {
-            return Ok(item.needs_approval);
+            return Ok(item.concern.clone());
         }
-        gifts::needs_approval(
-            &self.client.within(QUERY_DEADLINE),
-            &self.store,
-            item,
-            self.approve_gifts_above,
-        )
-        .await
+        gifts::concern(&self.client.within(QUERY_DEADLINE), &self.store, item, self.approve_gifts_above).await
+    }
+
+    /// One transfer may pay several lines, so a reference that is used again is shown to both persons, and not refused.
+    async fn same_references(&self, item: &Item) -> Result<BTreeMap<String, String>> {
+        let references: HashSet<&String> =
+            item.steps.iter().filter_map(|step| item.reference_of(step)).collect();
+        let mut same = BTreeMap::new();
+        for reference in references {
+            let search = Search { term: Some(search_key(reference)), ..Search::default() };
+            let has_paid = |other: &Item| {
+                matches!(other.state, State::Waiting | State::Unknown | State::Done | State::PartlyDone)
+                    && other.steps.iter().any(|step| other.reference_of(step).is_some())
+            };
+            let earlier = self.store.search_all(search).await?.into_iter().find(has_paid);
+            same.extend(earlier.map(|earlier| (reference.clone(), earlier.id.to_string())));
+        }
+        Ok(same)
+    }
+
+    /// An unsent item with the figures of this moment. A step that would be left out has that as its forecast.
+    pub async fn forecast_again(&self, mut item: Item, viewer: &Clerk) -> Result<Item> {
+        if !matches!(item.state, State::Draft | State::Waiting) || item.is_too_old() {
+            return Ok(item);
+        }
+        let client = self.client.within(QUERY_DEADLINE);
+        let changed_steps = draft::changed_steps(&client, &item).await?;
+        draft::forecast_all(&client.on_behalf_of(&staff_name(item.caller, &viewer.login)), &mut item).await?;
+        item.particulars = Some(particulars::read(&client.on_behalf_of(&viewer.ledger_name()), &item).await?);
+        for step in changed_steps {
+            item.steps[step].forecast = Some(results::skipped(item.steps[step].call().0));
+        }
+        Ok(item)
+    }
+
+    /// The same items, with what a province's book has answered.
+    pub async fn with_answers(&self, items: Vec<Item>) -> Result<Vec<Item>> {
+        funding::with_answers(&self.client, &self.store, items).await
+    }
+
+    /// An item as its page shows it. One of 0.6.0 gets the particulars of today, if the ledger answers.
+    pub async fn show(&self, id: ItemId, viewer: &Clerk) -> Result<Item> {
+        let mut item = self.with_answers(vec![self.find(id, viewer).await?]).await?.remove(0);
+        if item.particulars.is_none() {
+            let client = self.client.on_behalf_of(&viewer.ledger_name()).within(QUERY_DEADLINE);
+            item.particulars = particulars::read(&client, &item).await.ok();
+        }
+        Ok(item)
     }
 
     /// Finishes an unsent item from before the start if the ledger has done it, as after a restore. Returns true then.
@@ -130,7 +173,7 @@ impl Workflow {
             Action::Withdraw => self.withdraw(&command).await?,
         }
         _ = timeout_at(deadline, self.store.wait_for_outcome(item.id)).await;
-        self.store.get(item.id).await
+        self.show(item.id, &command.actor).await
     }
 
     /// Moves an item on from a state, to a second person or to the ledger, unless it is outdated.
@@ -155,13 +198,14 @@ impl Workflow {
         let check = (from == State::Waiting).then(|| command.to_check());
         let change = move |item: &mut Item| match review {
             Review::Outdated(cause) => item.outdate(cause),
-            Review::Current { changed_steps, needs_approval } => {
+            Review::Current { changed_steps, concern } => {
                 for step in changed_steps {
-                    item.steps[step].result = Some(results::skipped());
+                    item.steps[step].result = Some(results::skipped(item.steps[step].call().0));
                 }
-                item.needs_approval = needs_approval;
+                item.needs_approval |= concern.is_some();
+                item.concern = concern;
                 item.check = check;
-                if needs_approval && item.check.is_none() {
+                if item.needs_approval && item.check.is_none() {
                     item.state = State::Waiting;
                 } else {
                     item.release();
@@ -193,7 +237,7 @@ impl Workflow {
         if changed_steps.len() == item.steps.len() {
             return Ok(Review::Outdated(Outdated::Records));
         }
-        Ok(Review::Current { changed_steps, needs_approval: self.needs_approval(item).await? })
+        Ok(Review::Current { changed_steps, concern: self.concern(item).await? })
     }
 
     /// Refuses an item while another, open one does the same to the same subject.

@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { createRequire } from 'node:module';
 import { after, before } from 'node:test';
 import { FATHER } from './family.mjs';
-import { DEAD, FORMER, MOVING, RECOVERED, SUSPENDED } from './rare.mjs';
+import { DEAD, FORMER, MOVING, RECOVERED, REVISED, SUSPENDED } from './rare.mjs';
 
 /** Addresses of all pages. */
 export const ADDRESSES = [
@@ -22,6 +22,7 @@ export const ADDRESSES = [
   'payment/47390517-1',
   'payment/48210011-0',
   `payment/${RECOVERED}`,
+  `payment/${REVISED}`,
   'payment/1-1',
   'payment/H41010000001',
   'payment/650.00',

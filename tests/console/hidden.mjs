@@ -14,7 +14,6 @@ export const HIDDEN_PATHS = {
     /v1/areas/{area}/days/{day} /v1/months/{month}/movements /v1/statistics/{until} /v1/areas/{area}/accounts
     /v1/provinces/{province}/accounts /v1/provinces/{province}/book-accounts`,
   'They serve gateways, loads and operators.': '/v1/person-keys /v1/restore',
-  'A platform asks it. The pages find the payments of a bill by its number.': '/v1/bills/{issuer}/{bill}',
   'Supervisors read it at the desk.': '/v1/months/{month}/aid',
   'Auditors ask for senders with `gongji query decisions`.': '/v1/decisions /v1/decisions/{decision}',
 };
@@ -33,9 +32,10 @@ export const HIDDEN_FIELDS = {
   // Persons and payments.
   'The sources, their frozen sums and their rows say the same.': 'Person.donors,holds Account.offers Relation.sequence Grant.relation,state',
   'The list of what was added to quotas has these times.': 'Account.raised_on,raises Relation.raised_at',
-  'The desk names a clerk and writes a slip with them.': 'Grant.decision RetainedMoney.relation',
+  'The desk names a clerk with it.': 'Grant.decision',
+  'The page lists retained money by the day on which it is free.': 'RetainedMoney.relation',
   'The pages name the area into which an office was merged. `gongji query person` has the office.': 'Person.office Account.office',
-  'With them, `gongji reenter` decides whether a restore has lost a bill.': 'FindPaymentResponse.lost_after,is_revised,may_be_lost',
+  'With them, `gongji reenter` decides whether a restore has lost a bill.': 'FindPaymentResponse.lost_after,may_be_lost',
   'With it, `gongji load conflicts` tells an outdated row.': 'Person.moved_at',
   'Its reference finds a booking.': 'Booking.area,position',
   'The use, the reasons for cash and the steps of the payment say the same.':

@@ -8,7 +8,7 @@ import { account, payment, person, relation } from './family.mjs';
 const id = number => `5a000000-0000-4000-8000-00000000000${number}`;
 /** A donor whose province keeps her account, a dead man, somebody who moves, somebody who is suspended, and a former id. */
 export const [KEPT, DEAD, MOVING, SUSPENDED, FORMER] = [1, 2, 3, 4, 5].map(id);
-export const RECOVERED = '47500000-0', TRANSFER = '47600000-0';
+export const RECOVERED = '47500000-0', REVISED = '47500003-0', TRANSFER = '47600000-0';
 
 const AT = '2026-11-02T02:00:00Z', SUZHOU = { agency: '320500' };
 const own = account('1500.00', '0.00', '410100');
@@ -49,9 +49,14 @@ Object.assign(recovered.legs[0], { donor: KEPT, refunded: '80.00' });
 const inCash = payment('47500002-0', AT, 'USE_PHARMACY', '0.00', '0.00', '30.00', { beneficiary: KEPT,
   obstacles: [{ ...rule(''), kind: 'OBSTACLE_KIND_ENDED', relation: '47400005-0', release_cause: 'RELEASE_CAUSE_DONOR', finished_at: AT }] });
 
+const revised = payment(REVISED, AT, 'USE_INSTITUTION', '0.00', '500.00', '300.00', { beneficiary: KEPT, revised: true, bill: 'F',
+  obstacles: [{ ...rule('REASON_QUOTA_USED_UP'), relation: '47400002-0' }], refunds: [{ ...recovery, own: undefined }] });
+const bill = { revision: 1, asked: '800.00', aid: '500.00', unaided: '300.00', recovered: '80.00', payments: [revised],
+  changes: [{ decision: REVISED, at: AT, paying: '500.00' }, { decision: recovery.refund, at: AT, paying: '420.00' }] };
+
 /** @type {Message} The lists of KEPT. */
 const lists = {
-  payments: [recovered, inCash],
+  payments: [recovered, inCash, revised],
   grants: [{ relation: '47400001-0', beneficiary: SUSPENDED, kinship: 'KINSHIP_PARENT', amount: '5000.00', at: AT, agency: SUZHOU }],
   applications: [{ application: '47400009-0', relation: '47400001-0', amount: '200.00', made_at: AT, lapses_at: '2026-11-12T02:30:00Z',
     state: 'APPLICATION_STATE_OPEN', reason: 'DECLINE_REASON_UNSPECIFIED', agency: null }],
@@ -82,6 +87,8 @@ function ofPerson(owner, list, query) {
 const records = {
   policy: { policy: { last_bill_days: 20 } },
   [`payments/${RECOVERED}`]: { payment: recovered },
+  [`payments/${REVISED}`]: { payment: revised },
+  [`bills/${revised.institution}/F`]: { bill },
   [`cases/${TRANSFER}`]: { case: { case: TRANSFER, from: '410100', to: '440300', state: 'CASE_STATE_SENT', balance: '812.00',
     due: '2026-11-10', overdue: ['CASE_STEP_COMPLETE'] } },
 };

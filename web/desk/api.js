@@ -17,12 +17,16 @@ import { get, request } from '../server.js';
 /** @typedef {Api.Sent<Api.SetTariff & Api.SetCalendar & Api.SetAreaOpen & Api.SetAccountKeeping>} Version One of any setting. */
 /** @typedef {{login: string, name?: string}} Clerk */
 /** @typedef {{transaction: Api.Transaction, forecast?: Api.Result, result?: Api.Result}} Step */
+/**
+ * A relation or a payment, as it was when an item was forecast.
+ * @typedef {Pick<Api.Relation, 'donor'|'beneficiary'|'kinship'|'unused'> & Pick<Api.Payment, 'institution'|'at'> & {unused_if_funded?: string}} Particulars
+ */
 /** @typedef {'send'|'approve'|'reject'|'withdraw'} Action */
 /**
  * One piece of work.
  * @typedef {Object} Item
  * @property {string} id
- * @property {'draft'|'waiting'|'unknown'|'done'|'refused'|'partly_done'|'rejected'|'withdrawn'|'outdated'} state
+ * @property {'draft'|'waiting'|'unknown'|'applied'|'declined'|'done'|'refused'|'partly_done'|'rejected'|'withdrawn'|'outdated'} state
  * @property {boolean} needs_approval
  * @property {string} office
  * @property {Clerk} maker
@@ -36,6 +40,11 @@ import { get, request } from '../server.js';
  * @property {Record<string, string>} masks
  * @property {Record<string, string>} references The bank's, by the payees' provinces.
  * @property {{before: Version, after: Version, later: Version[]}} [replacement] What it does to a setting.
+ * @property {Record<string, string>} same_references The earlier item that has each of these references, too.
+ * @property {{kind: string, person?: string, sum?: string, threshold?: string}} [concern] Why a gift needs a second person.
+ * @property {Record<string, Particulars>} [particulars] By the ids of the relations and payments that it names.
+ * @property {Api.Application} [application] Its application for quota, once that has its answer.
+ * @property {string} [recovered] The sum of its recoveries.
  * @property {Action[]} may
  * @property {Step[]} steps
  */
@@ -72,15 +81,16 @@ export async function askWho() {
   Object.assign(me, withMasks(found));
 }
 
+/** @type {(body: object) => RequestInit} */
+export const posting = body => ({ method: 'POST', headers: { 'content-type': 'application/json', 'gongji-desk': '1' }, body: JSON.stringify(body) });
+
 /**
  * @param {string} path
  * @param {object} body
  * @param {number} [extra] Further milliseconds for the answer.
  * @returns {Promise<any>}
  */
-const post = (path, body, extra) => request(path, {
-  method: 'POST', headers: { 'content-type': 'application/json', 'gongji-desk': '1' }, body: JSON.stringify(body),
-}, extra);
+const post = (path, body, extra) => request(path, posting(body), extra);
 
 /** The time that the forecast of each transaction may add. The item of a month's end can have thousands. */
 const FORECAST_MS = 60;
@@ -101,6 +111,9 @@ export const draft = work => post('/desk/items', work, work.transactions.length 
 
 /** @type {(id: string) => Promise<Item>} */
 export const itemOf = id => get(`/desk/items/${encodeURIComponent(id)}`).then(withMasks);
+
+/** @type {(item: Item) => Promise<Item>} An unsent item with the forecasts of this moment. */
+export const forecastAgain = ({ id, steps }) => request(`/desk/items/${id}/forecast`, {}, steps.length * FORECAST_MS);
 
 /** @type {(query: string) => Promise<Item[]>} Lists items: `list=inbox`, `list=mine` or `list=open&month=2026-10`. */
 export const itemsOf = async query => (await get(`/desk/items?${query}`)).items.map(withMasks);

@@ -28,12 +28,13 @@ function areaField(name, value) {
 /**
  * The insurance of a party whom the ledger does not know. It is out of view until the ledger has said so.
  * @param {'self'|'relative'} party
+ * @param {boolean} [isNew] True if it has said so already.
  */
-function enrolment(party) {
+function enrolment(party, isNew) {
   const insurance = choiceField({ name: `${party}-insurance`, label: t('person.insurance'),
     options: ['RESIDENT', 'EMPLOYEE'].map(kind => ({ value: `INSURANCE_${kind}`, label: t(`insurance.${kind}`) })) });
   const place = areaField(`${party}-area`, party === 'self' && me.office.length === 6 ? me.office : undefined);
-  const element = h('fieldset.group', { hidden: true }, h('legend', t(`bind.${party}.insured`)), insurance.element, place.element);
+  const element = h('fieldset.group', { hidden: !isNew }, h('legend', t(`bind.${party}.insured`)), insurance.element, place.element);
   return { name: party, element, read: () => ({ insurance: insurance.read(), area: place.read() }), arrange() {
     if (element.querySelector('input:checked')) element.hidden = false;
   } };
@@ -56,7 +57,8 @@ function work({ id, person }) {
   const card = cardField({ name: 'card', label: t('bind.card') });
   const kinship = selectField({ name: 'kinship', label: t('bind.kinship'),
     options: KINSHIPS.map(value => ({ value, label: t(`kin.${value}`) })) });
-  const self = enrolment('self'), relative = enrolment('relative');
+  // Without that area, the ledger would not even tell the office who is unknown, because it acts for neither party.
+  const self = enrolment('self', !person), relative = enrolment('relative');
   // What was said about one relative's insurance is not true of the next one.
   card.element.addEventListener('input', () => {
     for (const input of relative.element.querySelectorAll('input')) Object.assign(input, input.type === 'radio' ? { checked: false } : { value: '' });
@@ -65,14 +67,14 @@ function work({ id, person }) {
 
   /** @type {(forecast: Api.Result, values: Values) => Mistake|undefined} */
   function refused(forecast, values) {
-    const unknown = String(forecast.hint?.unknown_party || ''), own = values.direction === 'gives' ? 'DONOR' : 'BENEFICIARY';
-    if (reasonOf(forecast) !== 'PERSON_UNKNOWN' || !unknown) return undefined;
-    const isSelf = unknown.endsWith(own) || unknown.endsWith('BOTH');
-    if (isSelf) self.element.hidden = false;
-    if (!unknown.endsWith(own)) relative.element.hidden = false;
-    return new Mistake(isSelf ? 'self-insurance' : 'relative-insurance', t(isSelf ? 'bind.self.unknown' : 'bind.relative.unknown'));
+    const reason = reasonOf(forecast);
+    if (reason === 'NOT_PERMITTED' && !person) return new Mistake('self-area', t('bind.self.elsewhere'));
+    if (reason !== 'PERSON_UNKNOWN' || !forecast.hint?.unknown_party || values.relative) return undefined;
+    relative.element.hidden = false;
+    return new Mistake('relative-insurance', t('bind.relative.unknown'));
   }
-  return { fields: [direction, card, kinship, self, relative], transactions: values => [binding(id, values)], refused,
+  return { intro: person ? undefined : t('bind.self.unknown'), fields: [direction, card, kinship, self, relative],
+    transactions: values => [binding(id, values)], refused,
     fieldOf: { DONOR_NOT_ELIGIBLE: 'direction', KINSHIP_OUT_OF_SCOPE: 'kinship', KINSHIP_CONTRADICTS: 'kinship',
       RELATION_EXISTS: 'card', SAME_PERSON: 'card', PERSON_DECEASED: 'card', AREA_UNKNOWN: 'relative-area', AREA_MERGED: 'relative-area' } };
 }

@@ -31,6 +31,7 @@ export const en = {
     day: 'That is no day. Write it like 2026-10-03.', 'day.hint': 'Such as 2026-10-03 or 20261003',
     file: 'Case number', 'file.hint': "Your office's number, such as YB-2026-12. Write no name and no card's number.",
     note: 'Note', 'note.hint': "It stays at the desk. Write no name and no card's number.", other: 'Open that item',
+    reference: 'Take care: another item has marked a payment with the reference {reference}. Go on only if that transfer has paid this, too.',
     check: 'Continue', cancel: 'Cancel', confirm: 'Confirm', submit: 'Send for approval', will: 'What will happen',
     once: 'Nothing is done yet. It takes effect when you confirm.', eyes: 'Nothing is done yet. It is sent when a second person approves it.',
   },
@@ -91,6 +92,7 @@ export const en = {
     area: 'Insured in', 'area.hint': "Type the area's six digits, or its name and choose.", 'self.insured': "This person's insurance",
     'relative.insured': "The relative's insurance",
     'self.unknown': 'This person is new to the ledger. Give the insurance and the area as the national register shows them.',
+    'self.elsewhere': 'Your office enrols only its own insured. If the area is right, another agency insures this person in the ledger, and serves them.',
     'relative.unknown': 'The relative is new to the ledger. Check the number, then give the insurance and the area as the national register shows them.',
   },
   premium: {
@@ -119,12 +121,12 @@ export const en = {
   fact: {
     person: 'Person', donor: 'Donor', beneficiary: 'Beneficiary', kinship: 'Kinship', 'kinship.is': "The beneficiary is the donor's {kin}",
     relation: 'Relation', yuan: '{amount} yuan', added: 'Added to the quota', applied: 'Applied for', unused: 'Unused quota afterwards',
-    available: 'In the account afterwards', returned: 'Back to the donor', 'returned.later': 'Back to the donor on {day}', premium: 'Amount',
+    available: 'In the account afterwards', returned: 'Back to the donor', 'returned.later': 'Back to the donor later',
+    'unused.now': 'Unused quota now', 'unused.funded': 'Unused once the book agrees', recalled: 'To be taken back', premium: 'Amount',
     own: 'From the own account', aid: 'From the {donor}', cash: 'In cash', ended: 'Relations that end', former: 'Old number', new: 'New number',
     wrong: 'Wrong number', right: 'Right number', keeps: 'Keeps the money', returns: 'Returns',
   },
   will: {
-    retained: 'Of that, a refund of {amount} yuan may still be reversed, and stays frozen until {time}.',
     close: 'The wallet is closed. It pays nothing until it is opened again.',
     bind: 'The relation begins at once.', 'bind.quota': 'The beneficiary can pay with it once the donor has set a quota.',
     wallets: 'A wallet that is not open yet opens with it.', 'bind.consent': 'Your office acts for the donor, too. Make sure that the donor agrees.',
@@ -136,8 +138,7 @@ export const en = {
     apply: "The province's book is asked to freeze {amount} yuan. The beneficiary can use them once it has done so.",
     accept: '{amount} yuan are added to the quota. The beneficiary can use them at once.',
     final: 'Unused quota returns to the donor when the relation ends.', never: 'The quota had expired. From now on, it never expires.',
-    release: 'The relation ends at once, and pays nothing more.', return: '{amount} yuan of unused quota return to the donor.',
-    'return.later': '{amount} yuan of unused quota return to the donor on {day}.', 'return.none': 'There is no unused quota to return.',
+    release: 'The relation ends at once, and pays nothing more.',
     recall: '{amount} yuan of unused quota return to the donor. The relation stays.',
     wallet: "The wallet opens. The person can then pay from the own account and from relatives' quotas.",
     premium: '{name} is paid with {amount} yuan.', cash: 'You collect {amount} yuan in cash.', 'cash.none': 'No cash is needed.',
@@ -150,8 +151,20 @@ export const en = {
     replace: 'The person gets the new number, and keeps the account, the relations and the history. The old number still leads there.',
     join: 'Take care: the new number has a record already, and the two become one person. Make sure that they are one.',
     free: 'The wrong number no longer leads to this person, so its true owner can be enrolled. The person keeps everything else.',
+    'free.book': "Where a province's own book keeps the account, this person's quotas pay only once that book finds the account by the right number.",
     part: 'The last join is undone. Each of the two has the former number and insurance again.',
     'part.money': 'The record that returns has an empty account. All money, and all that was done since the join, stay with the other one.',
+  },
+  returns: {
+    now: '{amount} yuan of unused quota return to the donor.', later: '{amount} yuan of unused quota return to the donor on {time}.',
+    retained: '{amount} yuan of unused quota come from a refund that may still be undone, and stay frozen until {time}.',
+    note: 'Money from a refund stays frozen until its time. If the refund is undone before, it pays that bill again.',
+    none: 'There is no unused quota to return.', of: 'Relation {relation}: ', at: ', on {time}',
+  },
+  concern: {
+    large_gift: 'It needs approval, because the quotas of {person} within 30 days add up to {sum} yuan, which is above {threshold}.',
+    direct_aid: "It needs approval, because direct aid opens the donor's whole account.",
+    second_spouse: 'It needs approval, because one of the two is bound to another spouse.',
   },
   did: {
     close: 'The wallet is closed',
@@ -165,7 +178,8 @@ export const en = {
     part: 'The join is undone',
   },
   applied: {
-    OPEN: "The quota of {amount} yuan waits for the province's book", 'OPEN.note': 'It cannot be used yet. If it is not funded by {time}, it lapses.',
+    OPEN: "The quota of {amount} yuan waits for the province's book", 'OPEN.note': 'It cannot be used until the book has agreed.',
+    lapses: 'If it is not funded by {time}, it lapses.',
     FUNDED: 'The quota of {amount} yuan is funded',
     'FUNDED.note': "The province's book has frozen the money. Unused quota returns to the donor when the relation ends.",
     DECLINED: "The province's book has declined the quota: {reason}", 'DECLINED.note': 'Nothing was added, and no money is frozen.',
@@ -175,7 +189,7 @@ export const en = {
   // 业务单
   stage: {
     draft: 'Not sent', waiting: 'Waits for approval', unknown: 'Outcome unknown', done: 'Done', refused: 'Refused', partly_done: 'Partly done',
-    rejected: 'Rejected', withdrawn: 'Withdrawn', outdated: 'Out of date',
+    applied: "Waits for the province's book", declined: 'Not funded', rejected: 'Rejected', withdrawn: 'Withdrawn', outdated: 'Out of date',
   },
   item: {
     draft: '{what}: not sent yet', 'draft.more': 'Nothing has been done. {why}', waiting: '{what}: waits for approval',
@@ -193,6 +207,8 @@ export const en = {
     lost: '{what}: the desk cannot find out the outcome',
     'lost.more': 'The desk was cut off from the ledger for too long, or somebody has changed the setting meanwhile. See in the records whether it was done, and tell your administrator.',
     missing: 'There is no such item', 'missing.more': 'It does not exist, is no longer kept, or belongs to another office. If the store was lost or restored, the work may have been done: look at its records first.',
+    hopeless: 'As things stand now, this cannot be done. {why}', hindered: 'As things stand now, {count} of these cannot be done. {why}',
+    figures: 'These figures are those of {time}, and may have changed since.',
     record: 'Record',
     asked: 'What was asked for',
     sent: 'As written for the ledger ({count} {count:transaction|transactions})', approve: 'Approve', reject: 'Reject', why: 'Reason for rejecting',
@@ -203,7 +219,7 @@ export const en = {
     scheme: 'Mutual aid of personal medical-insurance accounts', title: 'Slip: {what}', outcome: 'Outcome', office: 'Office', maker: 'Made by',
     made: 'Made at', checker: 'Checked by', checked: 'Checked at', decision: 'Decision', many: '{first} to {last}, {count} in all',
     item: 'Item', sign: "Applicant's signature", stamp: "Office's stamp", 'sign.maker': "Maker's signature", 'sign.checker': "Approver's signature",
-    print: 'Print the slip',
+    print: 'Print the slip', bare: "The ledger has done it, but the desk has not got its details. The person's page has them.",
   },
   next: { counter: 'Next person', inbox: 'Back to the inbox', person: "The person's page" },
   list: {

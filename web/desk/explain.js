@@ -1,7 +1,7 @@
 // Puts an item into words: before it is sent, for its approver, and on its slip.
 import { h } from '../dom.js';
 import { facts } from '../parts.js';
-import { t } from '../words.js';
+import { money, short, t } from '../words.js';
 import { counterVerbs } from './counter-words.js';
 import { generalVerb } from './general-words.js';
 import { measureVerbs } from './measure-words.js';
@@ -20,7 +20,6 @@ import { verbOf } from './steps.js';
  * @property {{href: string, label: string}} [back] The page of the item's subject.
  * @property {string} [headline] Stands for "done" if that would promise too much.
  * @property {boolean} [isPending] True while the slip waits for something. It is then explained again and again.
- * @property {boolean} [isInVain] True if it was done, but has come to nothing since.
  * @property {string[]} [persons] Whom it concerns. An approver can compare their cards, and they sign the slip.
  */
 /**
@@ -43,10 +42,28 @@ export const titleOf = item => wordsOf(item).title?.(item) || t(`verb.${verbOf(i
 /** @param {Item} item */
 export const subjectOf = item => wordsOf(item).subject(item);
 
+/** @type {(item: Item) => Promise<Explanation>} */
+export async function explain(item) {
+  const words = await wordsOf(item).explain(item);
+  // After a long outage or a restore, the desk learns that a transaction was done, but not with which amounts.
+  const isBare = item.state === 'done' && !item.application && item.steps.some(({ result }) => !result?.events.length);
+  return isBare ? { ...words, headline: undefined, notes: [t('slip.bare')] } : words;
+}
+
+/** @param {Item} item Why work that one clerk may usually finish needs a second person. */
+function concernWords({ concern, masks }) {
+  if (!concern) return false;
+  const { kind, person = '', sum = '0', threshold = '0' } = concern;
+  return h('li', h('b', t(`concern.${kind}`, { person: masks[person] || short(person), sum: money(sum), threshold: money(threshold) })));
+}
+
 /** @param {Item} item */
-export const explain = async item => wordsOf(item).explain(item);
+const referenceWarnings = item => Object.entries(item.same_references).map(([reference, other]) =>
+  h('li', h('strong.warning', t('form.reference', { reference })), ' ', h('a', { href: `#/item/${other}` }, t('form.other'))));
 
 /** @type {(item: Item, words: Explanation) => HTMLElement} What will happen. The maker and the approver read the same. */
 export const preview = (item, words) => h('div.preview', { tabindex: -1, role: 'group', 'aria-label': t('form.will') },
-  h('h2', t('form.will')), h('ul', words.will.filter(Boolean).map(sentence => h('li', sentence))), facts(words.facts), words.details,
+  h('h2', t('form.will')),
+  h('ul', referenceWarnings(item), words.will.filter(Boolean).map(sentence => h('li', sentence)), concernWords(item)),
+  facts(words.facts), words.details,
   item.state === 'draft' && h('p.muted', t(item.needs_approval ? 'form.eyes' : 'form.once')));

@@ -3,37 +3,11 @@ import { h } from '../dom.js';
 import { Problem } from '../server.js';
 import { t } from '../words.js';
 import { Mistake } from './fields.js';
+import { controls, keepTyped } from './kept.js';
 import { troubleWords } from './refusals.js';
 
 /** @typedef {import('./fields.js').Field} Field */
 /** @typedef {{[name: string]: any}} Values */
-
-/**
- * What was typed, by form and control, so that a page can be drawn again in another language. It is only in memory,
- * and only until the next page.
- * @type {Map<string, string|boolean>}
- */
-const typed = new Map();
-addEventListener('hashchange', () => typed.clear());
-
-/** @param {string} key Forgets what was typed into a form. */
-export const forget = key => [...typed.keys()].filter(name => name.startsWith(`${key} `)).forEach(name => typed.delete(name));
-
-/** @param {Element} form */
-const controls = form => /** @type {HTMLInputElement[]} */ ([...form.querySelectorAll('input, select')]);
-/** @param {HTMLInputElement} control */
-const isBox = control => control.type === 'radio' || control.type === 'checkbox';
-
-/** @type {(form: Element, key: string) => void} Fills in what was typed earlier, and keeps what is typed from now on. */
-function keepTyped(form, key) {
-  const nameOf = (/** @type {HTMLInputElement} */ control) => `${key} ${control.name} ${isBox(control) ? control.value : ''}`;
-  for (const control of controls(form)) {
-    const kept = typed.get(nameOf(control));
-    if (kept !== undefined) Object.assign(control, isBox(control) ? { checked: kept } : { value: kept });
-  }
-  form.addEventListener('input', () =>
-    controls(form).forEach(control => typed.set(nameOf(control), isBox(control) ? control.checked : control.value)));
-}
 
 /** @param {Element} part Takes away the errors in a form or in one of its fields. */
 function clearMistakes(part) {
@@ -89,7 +63,7 @@ async function readAll(fields) {
 
 /**
  * @param {Form} form
- * @returns {HTMLFormElement}
+ * @returns {HTMLFormElement & {send: () => Promise<void>}} `send` submits it before it is on the page.
  */
 export function plainForm({ key, fields, end, submit, changed }) {
   const parts = /** @type {Array<Field|Element>} */ (fields.filter(Boolean));
@@ -110,10 +84,9 @@ export function plainForm({ key, fields, end, submit, changed }) {
     form.querySelector('.error.general')?.replaceChildren();
     arrange();
   });
-  form.addEventListener('submit', async (/** @type {Event} */ event) => {
-    event.preventDefault();
+  async function send() {
     if (asked === edition) return;
-    const mine = asked = edition, isCurrent = () => mine === edition && form.isConnected;
+    const mine = asked = edition, wasShown = form.isConnected, isCurrent = () => mine === edition && (form.isConnected || !wasShown);
     clearMistakes(form);
     form.setAttribute('aria-busy', 'true');
     try {
@@ -128,6 +101,10 @@ export function plainForm({ key, fields, end, submit, changed }) {
       if (asked === mine) asked = -1;
       form.setAttribute('aria-busy', String(asked >= 0));
     }
+  }
+  form.addEventListener('submit', (/** @type {Event} */ event) => {
+    event.preventDefault();
+    send();
   });
-  return form;
+  return Object.assign(form, { send });
 }

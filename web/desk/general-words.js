@@ -2,7 +2,6 @@
 import { area } from '../areas.js';
 import { money, second, settings, t } from '../words.js';
 import { catalogue } from './api.js';
-import { maskOf } from './card.js';
 import { fieldsOf, verbOf } from './steps.js';
 
 /** @typedef {import('./api.js').Described} Described */
@@ -16,14 +15,14 @@ export const valueOf = (message, { path }) => path.reduce((/** @type {any} */ in
 /** @param {Described} field */
 export const namesPerson = ({ path }) => ['person', 'donor', 'beneficiary'].includes(path[path.length - 1]);
 
-/** @type {(field: Described, value: any) => string} */
-function inWords(field, value) {
-  if (Array.isArray(value)) return value.map(one => inWords(field, one)).join(t('list.comma'));
+/** @type {(field: Described, value: any, masks: Record<string, string>) => string} */
+function inWords(field, value, masks) {
+  if (Array.isArray(value)) return value.map(one => inWords(field, one, masks)).join(t('list.comma'));
   if (field.form === 'amount') return t('fact.yuan', { amount: money(value) });
   if (field.form === 'time') return second(value);
   if (field.form === 'choice') return field.choices.filter(choice => choice.value === value).map(labelOf).join();
   if (field.form === 'bool' || field.form === 'presence') return t(value ? 'general.yes' : 'general.no');
-  if (namesPerson(field)) return `${maskOf(value)} ${value}`.trim();
+  if (namesPerson(field)) return `${masks[value] || ''} ${value}`.trim();
   return /six digits/.test(field.comment) && !area(value).includes(value) ? `${value} ${area(value)}` : String(value);
 }
 
@@ -40,10 +39,10 @@ const given = item => describe(item).fields.map(field => ({ field, value: valueO
 /** @type {import('./explain.js').Verb} */
 export const generalVerb = {
   title: item => labelOf(describe(item)),
-  subject: item => given(item).filter(({ field }) => !field.is_list).slice(0, 4).map(({ field, value }) => inWords(field, value)).join(t('comma')),
+  subject: item => given(item).filter(({ field }) => !field.is_list).slice(0, 4).map(({ field, value }) => inWords(field, value, item.masks)).join(t('comma')),
   explain(item) {
     const persons = given(item).filter(({ field }) => namesPerson(field)).map(({ value }) => value);
     return { will: [t('general.will', { what: labelOf(describe(item)) })], persons: persons.length ? persons : undefined,
-      facts: given(item).map(({ field, value }) => [labelOf(field), inWords(field, value)]), back: { href: '#/other', label: t('page.other') } };
+      facts: given(item).map(({ field, value }) => [labelOf(field), inWords(field, value, item.masks)]), back: { href: '#/other', label: t('page.other') } };
   },
 };

@@ -2,8 +2,8 @@
 import { h, put } from '../dom.js';
 import { answer, facts, section } from '../parts.js';
 import { Problem } from '../server.js';
-import { t } from '../words.js';
-import { itemOf, me, worksAs } from './api.js';
+import { second, t } from '../words.js';
+import { forecastAgain, itemOf, me, worksAs } from './api.js';
 import { cardField, withOwner } from './card.js';
 import { explain, preview, titleOf } from './explain.js';
 import { Mistake, noteField } from './fields.js';
@@ -12,15 +12,18 @@ import { clerkName } from './names.js';
 import { order, orders } from './orders.js';
 import { refusalWords } from './refusals.js';
 import { exactly, record, slip } from './slip.js';
+import { refusalOf } from './steps.js';
 
 /** @typedef {import('./api.js').Item} Item */
 /** @typedef {import('./explain.js').Explanation} Explanation */
 
 /** The first and the longest pause between two questions about an open item. */
 const FIRST_PAUSE_MS = 500, LONGEST_PAUSE_MS = 10_000;
+/** The pause from which on an approver's figures are forecast again with each question, if the item has few steps. */
+const FORECAST_PAUSE_MS = 2000, WATCHED_STEPS = 10;
 
 /** @param {Item} item */
-const hasSlip = ({ state }) => state === 'done' || state === 'partly_done';
+const hasSlip = ({ state }) => ['done', 'partly_done', 'applied', 'declined'].includes(state);
 /** @param {Item} item True while it can still be sent. Afterwards, its forecast says nothing true. */
 const isUnsent = ({ state }) => state === 'draft' || state === 'waiting';
 
@@ -51,13 +54,24 @@ async function fetchItem(id) {
   }
 }
 
+/** @type {(item: Item) => Promise<Item|undefined>} Whoever decides on an item gets the figures of this moment, if the ledger answers. */
+async function freshFor(item) {
+  if (!item.may.includes('approve') && !item.may.includes('send')) return undefined;
+  return forecastAgain(item).catch(problem => problem instanceof Problem ? undefined : Promise.reject(problem));
+}
+
+/** @param {Item} item Its figures, without the times, which move with each forecast. */
+const figuresOf = ({ steps, particulars }) => JSON.stringify([steps, particulars], (key, value) => /_at$/.test(key) ? undefined : value);
+
 /** @type {(item: Item, words: Explanation, frame: import('../frame.js').Frame) => void} Shows the page anew when it has changed. */
 function watch(item, words, { live, again }) {
   let timer = 0, isOver = false;
   /** @param {number} pause */
   async function ask(pause) {
     const latest = document.hidden && item.state !== 'unknown' ? item : await fetchItem(item.id).catch(() => item);
+    const isWatched = item.may.includes('approve') && item.steps.length <= WATCHED_STEPS && pause >= FORECAST_PAUSE_MS && !document.hidden;
     const isNew = latest.state !== item.state || latest.is_given_up !== item.is_given_up ||
+      isWatched && figuresOf(await freshFor(latest) || item) !== figuresOf(item) ||
       latest.state === 'done' && !document.hidden && !(await explain(latest)).isPending;
     if (isOver) return;
     if (isNew) again(0);
@@ -71,8 +85,7 @@ function watch(item, words, { live, again }) {
 }
 
 /** @param {Item} item Why steps are refused: each reason once. */
-const reasons = ({ steps }) => [...new Set(steps.map(step => step.result || step.forecast)
-  .flatMap(result => result && result.outcome !== 'OUTCOME_DONE' ? [refusalWords(result)] : []))].join(t('reader.gap'));
+const reasons = ({ steps }) => [...new Set(steps.flatMap(step => refusalOf(step) || []).map(refusalWords))].join(t('reader.gap'));
 
 /** @param {Item} item Names the advice below the headline. */
 function adviceFor({ state, may, maker, outdated_by: cause }) {
@@ -84,7 +97,8 @@ function adviceFor({ state, may, maker, outdated_by: cause }) {
 /** @type {(item: Item, words: Explanation) => Element} */
 function headline(item, words) {
   const { state, steps, checker } = item, what = titleOf(item);
-  if (state === 'done') return answer(words.headline || t('item.done', { what }), '', words.isInVain ? 'down' : words.isPending ? 'behind' : 'well');
+  if (state === 'applied' || state === 'declined') return answer(words.headline, '', state === 'applied' ? 'behind' : 'down');
+  if (state === 'done') return answer(words.headline || t('item.done', { what }), '', words.isPending ? 'behind' : 'well');
   const done = steps.filter(step => step.result?.outcome === 'OUTCOME_DONE').length;
   const values = { what, done, count: steps.length, checker: checker && clerkName(checker), why: item.checker_note || reasons(item) };
   if (item.is_given_up) return answer(t('item.lost', values), t('item.lost.more'), 'behind');
@@ -110,12 +124,15 @@ function rejection(item) {
   return h('section.reject', { 'aria-label': t('item.reject') }, form);
 }
 
-/** @type {(item: Item, words: Explanation) => any[]} What will happen, and what the reader can do about it. */
-function review(item, words) {
+/** @type {(item: Item, words: Explanation, isFresh: boolean) => any[]} What will happen, and what the reader can do about it. */
+function review(item, words, isFresh) {
+  const count = item.steps.filter(refusalOf).length, isHopeless = count === item.steps.length;
+  const obstacle = count > 0 && h('strong.warning', t(isHopeless ? 'item.hopeless' : 'item.hindered', { count, why: reasons(item) }));
+  const age = !isFresh && h(item.may.includes('approve') ? 'strong.warning' : 'span.muted', t('item.figures', { time: second(item.made_at) }));
   /** @type {(action: import('./api.js').Action, tag: string, word: string) => any} */
   const button = (action, tag, word) =>
     item.may.includes(action) && h(tag, { type: 'button', onclick: () => order(item, action) }, t(word));
-  return [preview(item, words),
+  return [preview(item, { ...words, will: [obstacle, ...isHopeless ? [] : words.will, age] }),
     h('p.buttons', button('send', 'button.primary', item.needs_approval ? 'form.submit' : 'form.confirm'),
       button('approve', 'button.primary', 'item.approve'), item.state === 'waiting' && button('withdraw', 'button', 'item.withdraw')),
     item.may.includes('reject') && rejection(item)];
@@ -131,26 +148,27 @@ function onward(item, words) {
     links.map(link => link && h('a.button', { href: link.href }, link.label)));
 }
 
-/** @type {(item: Item, words: Explanation) => any[]} */
-function body(item, words) {
+/** @type {(item: Item, words: Explanation, isFresh: boolean) => any[]} */
+function body(item, words, isFresh) {
   if (hasSlip(item)) return [h('div.paper', onward(item, words), slip(item, words), exactly(item))];
   const mayCompare = item.may.includes('approve') && me.has_person_key && words.persons;
   const aside = h('aside', section(t('item.record'), record(item)), mayCompare && comparison(mayCompare));
-  if (isUnsent(item)) return [h('div.paper', review(item, words), onward(item, words)), aside];
+  if (isUnsent(item)) return [h('div.paper', review(item, words, isFresh), onward(item, words)), aside];
   return [h('div.paper', onward(item, words), h('div.preview', h('h2', t('item.asked')), facts(words.facts), words.details),
     exactly(item)), aside];
 }
 
 /** @type {import('../frame.js').Page} */
 export async function itemPage([id = ''], frame) {
-  const item = await fetchItem(id).catch(problem => [400, 404].includes(problem.status) ? null : Promise.reject(problem));
-  if (!item) {
+  const stored = await fetchItem(id).catch(problem => [400, 404].includes(problem.status) ? null : Promise.reject(problem));
+  if (!stored) {
     return h('div.lookup', answer(t('item.missing'), t('item.missing.more')), h('p.links', h('a', { href: '#/' }, t('reader.home'))));
   }
+  const fresh = await freshFor(stored), item = fresh || stored;
   const words = await explain(isUnsent(item) ? item : { ...item, steps: item.steps.map(step => ({ ...step, forecast: undefined })) });
   const refusal = refusedOrders.has(id) && mistakeOf(refusedOrders.get(id));
   refusedOrders.delete(id);
-  if (isUnsent(item) || item.state === 'unknown' || item.state === 'done' && words.isPending) watch(item, words, frame);
-  return h('div.item', { 'data-stage': item.state }, withOwner(headline(item, words), words.persons?.[0]),
-    refusal && h('p.error.foot', { role: 'alert' }, refusal.message, ' ', refusal.link), body(item, words));
+  if (isUnsent(item) || ['unknown', 'applied'].includes(item.state) || item.state === 'done' && words.isPending) watch(item, words, frame);
+  return h(hasSlip(item) ? 'div.item.printable' : 'div.item', { 'data-stage': item.state }, withOwner(headline(item, words), words.persons?.[0]),
+    refusal && h('p.error.foot', { role: 'alert' }, refusal.message, ' ', refusal.link), body(item, words, !!fresh));
 }

@@ -11,7 +11,7 @@ import { clerkName, officeName } from './names.js';
 /** The pause after which a list is asked for again. */
 const AGAIN_MS = 15_000;
 /** @type {Record<string, string>} The console's sign for each state. */
-const SIGNS = { done: 'paid', waiting: 'due', unknown: 'trouble', refused: 'fault', partly_done: 'trouble', rejected: 'fault' };
+const SIGNS = { done: 'paid', waiting: 'due', applied: 'due', declined: 'fault', unknown: 'trouble', refused: 'fault', partly_done: 'trouble', rejected: 'fault' };
 
 /** @param {Item} item */
 function stateOf({ state, maker, may }) {
@@ -50,7 +50,7 @@ export async function inboxPage(_, frame) {
 
 /** @type {import('../frame.js').Page} */
 export async function minePage(_, frame) {
-  const items = await itemsOf('list=mine'), count = items.filter(({ state }) => state === 'waiting' || state === 'unknown').length;
+  const items = await itemsOf('list=mine'), count = items.filter(({ state }) => ['waiting', 'unknown', 'applied'].includes(state)).length;
   watch('list=mine', items, frame);
   return h('div.listing', answer(t(count ? 'list.mine' : items.length ? 'list.mine.closed' : 'list.mine.none', { count }), t('list.mine.more')),
     itemTable(items, false));

@@ -43,7 +43,7 @@ const tabs = ['counter', 'month', 'inbox', 'mine', 'other', 'settings', 'office'
 const isWide = () => !/^\d{6}$/.test(me.office);
 /** @type {Record<string, () => boolean>} */
 const rights = {
-  month: () => worksAs('finance', 'approver', 'viewer', 'auditor'), inbox: () => worksAs('approver'), mine: () => worksAs('counter', 'finance'),
+  month: () => worksAs('finance', 'approver', 'viewer', 'auditor'), inbox: () => worksAs('approver'), mine: () => worksAs('counter', 'finance', 'approver'),
   months: () => isWide() || worksAs('finance', 'approver', 'viewer', 'auditor'), flow: isWide,
   other: () => worksAs('counter', 'finance', 'approver'), office: () => worksAs('finance', 'approver', 'auditor'),
   risks: () => worksAs('approver', 'auditor'),

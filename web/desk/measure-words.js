@@ -1,9 +1,9 @@
 // The words for suspensions and recoveries.
-import { day, money, short, t } from '../words.js';
+import { day, fen, money, short, t } from '../words.js';
 import { maskOf } from './card.js';
-import { amountRow, fileRow, lookUp, personRow } from './counter-words.js';
+import { amountRow, fileRow, personRow } from './counter-words.js';
 import { explainRecoveries } from './recovery-words.js';
-import { eventsOf, fieldsOf } from './steps.js';
+import { eventsOf, fieldsOf, particularsOf } from './steps.js';
 
 /** @typedef {import('./explain.js').Verb} Verb */
 
@@ -13,10 +13,10 @@ const aboutParty = name => ({
     const { person, institution } = fieldsOf(steps[0]).party;
     return institution || `${t('fact.person')} ${maskOf(person) || short(person)}`;
   },
-  explain({ steps }) {
-    const fields = fieldsOf(steps[0]), { party: { person, institution }, reason } = fields;
+  explain(item) {
+    const fields = fieldsOf(item.steps[0]), { party: { person, institution }, reason } = fields;
     return { persons: person && [person], will: [t(`will.${name}`)],
-      facts: [personRow('fact.person', person), !!institution && [t('measure.institution'), institution],
+      facts: [personRow(item, 'fact.person', person), !!institution && [t('measure.institution'), institution],
         !!reason && [t('measure.reason'), t(`measure.${reason.replace('SUSPENSION_REASON_', '')}`)], fileRow(fields)] };
   },
 });
@@ -24,19 +24,19 @@ const aboutParty = name => ({
 /** @type {Verb} */
 const recover = {
   title: ({ steps }) => t(steps.length > 1 ? 'risk.recover' : 'verb.recover'),
-  subject: ({ steps }) => steps.length > 1 ? `${t('form.file')} ${fieldsOf(steps[0]).file}${t('comma')}${t('measure.count', { count: steps.length })}`
-    : `${t('payment.payment')} ${fieldsOf(steps[0]).payment}`,
-  async explain({ steps }) {
-    if (steps.length > 1) return explainRecoveries(steps);
-    const [step] = steps;
-    const fields = fieldsOf(step), [refund] = eventsOf(step, 'refunded');
-    const { payment } = await lookUp(`/v1/payments/${fields.payment}`), amount = refund?.amount || fields.amount;
-    return { persons: payment && [payment.beneficiary], will: [!!amount && t('will.recover', { amount: money(amount) })],
+  subject: ({ steps, recovered }) => [`${t('form.file')} ${fieldsOf(steps[0]).file}`,
+    steps.length > 1 ? t('measure.count', { count: steps.length }) : `${t('payment.payment')} ${fieldsOf(steps[0]).payment}`,
+    recovered && t('fact.yuan', { amount: money(recovered) })].filter(Boolean).join(t('comma')),
+  explain(item) {
+    if (item.steps.length > 1) return explainRecoveries(item);
+    const [step] = item.steps;
+    const fields = fieldsOf(step), [refund] = eventsOf(step, 'refunded'), amount = refund?.amount || fields.amount;
+    const { beneficiary, institution, at } = particularsOf(item, fields.payment);
+    return { persons: beneficiary ? [beneficiary] : undefined, will: [!!amount && t('will.recover', { amount: money(amount) })],
       back: { href: `#/payment/${fields.payment}`, label: t('measure.payment') },
-      facts: [personRow('fact.person', payment?.beneficiary), [t('payment.payment'), fields.payment],
-        !!payment && [t('measure.day'), day(payment.at)],
-        !!payment?.institution && [t('measure.institution'), payment.institution], !!amount && amountRow(t('measure.recovered'), amount),
-        !!refund && amountRow(t('measure.cash'), refund.cash), fileRow(fields)] };
+      facts: [personRow(item, 'fact.person', beneficiary), [t('payment.payment'), fields.payment], !!at && [t('measure.day'), day(at)],
+        !!institution && [t('measure.institution'), institution], !!amount && amountRow(t('measure.recovered'), amount),
+        !!refund && fen(refund.cash) > 0 && amountRow(t('measure.cash'), refund.cash), fileRow(fields)] };
   },
 };
 

@@ -1,10 +1,9 @@
 // The forms against abuse and mistakes: suspend a party, lift that, and recover a payment or a premium.
 import { h } from '../dom.js';
 import { paymentPage } from '../payment.js';
-import { find } from '../server.js';
 import { isInstitution } from '../target.js';
 import { plain } from '../typed.js';
-import { fen, t, yuan } from '../words.js';
+import { t } from '../words.js';
 import { me, worksAs } from './api.js';
 import { cardField } from './card.js';
 import { amountField, choiceField, fileField, noteField, textField } from './fields.js';
@@ -32,14 +31,14 @@ const aboutParty = verb => (subject = '') => {
 };
 
 /** @type {Measure} */
-async function recover(id) {
-  const found = id && (await find(`/v1/payments/${id}`))?.payment;
+function recover(id) {
   return {
     intro: t('measure.recover.intro'),
     fields: [textField({ name: 'payment', label: t('payment.payment'), value: id, parse: plain, attributes: { class: 'short' } }),
-      amountField({ name: 'amount', label: t('measure.amount'), value: found && yuan(fen(found.amount) - fen(found.refunded)) }),
+      amountField({ name: 'amount', label: t('measure.amount'), hint: t('measure.amount.hint'), isOptional: true }),
       fileField(), noteField()],
     transactions: ({ payment, amount, file }) => [{ recover: { payment, amount, file } }],
+    fieldOf: { REFUND_EXCEEDS_PAYMENT: 'amount', PAYMENT_UNKNOWN: 'payment' },
   };
 }
 
@@ -55,6 +54,6 @@ export const measureLink = (verb, subject, label) =>
 
 /** @type {import('../frame.js').Page} The console's page of a payment, which the office that was paid can recover. */
 export async function deskPaymentPage(address) {
-  return paymentPage(/** @type {any} */ (address), null, (/** @type {Api.Payment} */ { payment, area, amount, refunded }) =>
-    isOurs(area) && fen(amount) > fen(refunded) && h('p', measureLink('recover', payment)));
+  return paymentPage(/** @type {any} */ (address), null, (/** @type {Api.Payment} */ { payment, area, own, legs }) =>
+    isOurs(area) && [own, ...legs].some(part => part && part.amount !== part.refunded) && h('p', measureLink('recover', payment)));
 }

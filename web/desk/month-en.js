@@ -82,6 +82,8 @@ export const en = {
   payees: {
     title: 'Last task: pay the institutions', counting: 'Adding up what is due…', due: 'Pay {amount} yuan to hospitals and pharmacies',
     both: 'Pay {amount} yuan to hospitals and pharmacies, and collect {debts} yuan from others',
+    one: 'Of that, {amount} yuan to {institution}: ', recovered: '{amount} yuan were recovered since, and a later month deducts them',
+    suspended: 'it is suspended, case {file}', older: 'Earlier months',
     more: 'The last sheet of the statement has each amount. The desk does not record who was paid. ' +
       'Do not pay aid again that the insurance platform has paid with their claims.',
   },

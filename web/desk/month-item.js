@@ -8,7 +8,7 @@ import { count, fen, list, money, nameOf, sum, t, word, yuan } from '../words.js
 import { monthLink, monthWords } from './month-calendar.js';
 import { figureCell, groupName, headings, lineName, sumsByDirection } from './month-tables.js';
 import { refusalWords } from './refusals.js';
-import { eventsOf, fieldsOf, verbOf } from './steps.js';
+import { eventsOf, fieldsOf, refusalOf, verbOf } from './steps.js';
 
 /** @typedef {import('./api.js').Item} Item */
 /** @typedef {import('./explain.js').Explanation} Explanation */
@@ -23,7 +23,7 @@ import { eventsOf, fieldsOf, verbOf } from './steps.js';
  * @property {number} toPayee
  * @property {number} left What the payer owes afterwards.
  * @property {string} remark The reason of a dispute, and the case number.
- * @property {string} refusal Empty unless the ledger has refused it.
+ * @property {string} refusal Empty unless it was refused or left out, or would be.
  */
 
 /** @type {Record<string, import('./month-book.js').Action>} */
@@ -42,11 +42,12 @@ function entryOf(step) {
   const toFund = fen(event.refilled || '0.00');
   const action = ACTION_OF[verbOf(step)];
   const number = file || event.file;
+  const refused = refusalOf(step);
   return {
     action: action === 'recall' && amount === 0 ? 'withdraw' : action,
     payer, payee, amount, isDivided: !!event.refilled, toFund, toPayee: amount - toFund, left: fen(event.outstanding || '0.00'),
     remark: [reason && word('dispute', reason, {}), number && t('entry.file', { file: number })].filter(Boolean).join(t('comma')),
-    refusal: step.result?.reason_text ? refusalWords(step.result) : '',
+    refusal: refused ? refusalWords(refused) : '',
   };
 }
 

@@ -8,7 +8,7 @@ import {
   ALL, allows, between, coveredBy, isProvince, mayPrepare, partiesOf, weHaveConfirmed, wePay, weReceive,
 } from './month-book.js';
 import { monthLink, monthWords } from './month-calendar.js';
-import { downloads } from './month-files.js';
+import { downloads } from './files.js';
 import { groupButtons, groupName, lineTables, provinceTables, sumsByDirection } from './month-tables.js';
 import { itemTask } from './month-tasks.js';
 

@@ -61,8 +61,8 @@ async function overview(calendar, month, frame) {
   const head = isNation() || isProvince()
     ? taskBoard([...upcoming, ...shown ? shown.tasks : []], others, async other => (await readMonth(other)).tasks, frame)
     : answer(t('month.city', { name: officeName(me.office) }), t('month.city.more'));
-  const pays = shown && !isNation() && worksAs('finance', 'approver', 'auditor');
-  return h('div.month', head, pays && payeesTask(month), h('section.shown',
+  const pays = calendar.closed.length > 0 && !isNation() && worksAs('finance', 'approver', 'auditor');
+  return h('div.month', head, pays && payeesTask(calendar.closed, month), h('section.shown',
     h('header', h('h2', { tabindex: -1 }, monthWords(month)), monthChoice(calendar, month)), shown ? shown.draw() : unclosedMonth(calendar, month)));
 }
 

@@ -38,7 +38,7 @@ function workplace() {
 
   /** @type {(subject: Subject, name: string, chosen?: string) => void} */
   const note = (subject, name, chosen) => {
-    if (element.isConnected) history.replaceState(null, '', ['#/person', subject.id, name, chosen].filter(Boolean).join('/'));
+    if (element.isConnected) history.replaceState(history.state, '', ['#/person', subject.id, name, chosen].filter(Boolean).join('/'));
     for (const button of buttons.querySelectorAll('button')) button.setAttribute('aria-expanded', String(button.name === name));
   };
   /** @type {(subject: Subject, name: string, chosen?: string) => Promise<void>} */

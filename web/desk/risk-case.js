@@ -1,18 +1,25 @@
-// One row of the risk report: its payments with the declared kinship, and one item that recovers them.
+// One row of the risk report: its payments with the declared kinship, what was done about it, and one item that recovers them.
 import { h } from '../dom.js';
 import { link } from '../history.js';
-import { answer } from '../parts.js';
-import { request } from '../server.js';
+import { answer, section } from '../parts.js';
+import { find, request } from '../server.js';
 import { isInstitution } from '../target.js';
-import { money, short, t, word } from '../words.js';
+import { day, money, short, t, word } from '../words.js';
+import { itemsOf, searchItems } from './api.js';
 import { fileField, Mistake, noteField } from './fields.js';
+import { itemTable } from './lists.js';
 import { mayTake, measureLink } from './measures.js';
 import { monthWords } from './month-calendar.js';
 import { staffName } from './names.js';
 import { refusalWords } from './refusals.js';
+import { verbOf } from './steps.js';
 import { isOurs } from './tasks.js';
 import { workForm } from './work.js';
 
+/** @typedef {import('./api.js').Item} Item */
+
+/** The latest items about a party among which a case looks for its recoveries. */
+const SEARCHED_ITEMS = 500;
 /** The node examines every payment of the month. */
 export const REPORT_MS = 1800_000;
 
@@ -29,8 +36,32 @@ const clerkLink = (month, name, label) =>
 /** @param {Api.AidPart} part Only the office that was paid can. */
 const mayRecover = part => mayTake('recover') && isOurs(part.area);
 
-/** @type {(month: string, parts: Api.AidPart[]) => Element} A payment of several donors has its box in its first row. */
-function partTable(month, parts) {
+/** @param {Item} item The payments that it recovers. */
+const paymentsOf = ({ steps }) => steps.flatMap(({ transaction }) => transaction.recover?.payment || []);
+
+/** @type {(name: string, parts: Api.AidPart[]) => Promise<Item[]>} The recoveries about a party, and those that wait for these payments. */
+async function recoveriesOf(name, parts) {
+  const listed = new Set(parts.map(({ payment }) => payment));
+  const [waiting, found] = await Promise.all([
+    itemsOf('list=inbox'),
+    !isClerk(name) && searchItems({ term: name }, SEARCHED_ITEMS),
+  ]);
+  const all = [...waiting.filter(item => paymentsOf(item).some(id => listed.has(id))), ...(found ? found.items : [])];
+  return [...new Map(all.map(item => [item.id, item])).values()].filter(({ steps }) => verbOf(steps[0]) === 'recover');
+}
+
+/** @type {(name: string) => Promise<Api.Suspension|undefined>} */
+async function suspensionOf(name) {
+  if (isInstitution(name)) return (await find(`/v1/institutions/${name}`))?.institution.suspension;
+  const person = isClerk(name) ? undefined : (await find(`/v1/persons/${name}`))?.person;
+  return person?.suspension || person?.account_stop;
+}
+
+/**
+ * A payment of several donors has its box in its first row. Those that wait for a recovery have none.
+ * @type {(month: string, parts: Api.AidPart[], waiting: Set<string>) => Element}
+ */
+function partTable(month, parts, waiting) {
   const heads = [
     'risk.day',
     'column.institution',
@@ -45,11 +76,11 @@ function partTable(month, parts) {
     const box =
       mayRecover(part) &&
       payment !== parts[at - 1]?.payment &&
+      !waiting.has(payment) &&
       h('input', {
         type: 'checkbox',
         name: 'payment',
         value: payment,
-        checked: true,
         'aria-label': `${t('payment.payment')} ${payment}`,
       });
     const cells = [
@@ -57,6 +88,7 @@ function partTable(month, parts) {
         box,
         h('a', { href: `#/payment/${payment}` }, `${part.day} · ${payment}`),
         part.after_death && h('span.warning', ` ${t('risk.dead')}`),
+        waiting.has(payment) && h('b', ` ${t('risk.waiting')}`),
       ],
       part.institution,
       link(part.beneficiary),
@@ -86,18 +118,36 @@ function partTable(month, parts) {
   );
 }
 
+/** @param {Element} table The buttons that tick all its payments, and none. */
+function tickAll(table) {
+  /** @type {(key: string, checked: boolean) => Element} */
+  const button = (key, checked) =>
+    h(
+      'button.link',
+      {
+        type: 'button',
+        onclick() {
+          table.querySelectorAll('input').forEach(box => Object.assign(box, { checked }));
+          table.dispatchEvent(new Event('input', { bubbles: true }));
+        },
+      },
+      t(key),
+    );
+  return h('p.rare', button('risk.tick', true), button('risk.untick', false));
+}
+
 /** @param {Element} table */
 const recovery = table =>
   workForm({
     key: 'case',
     title: t('risk.recover'),
     intro: t('risk.recover.intro'),
-    fields: [table, fileField(), noteField()],
+    fields: [tickAll(table), table, fileField(), noteField()],
     refused: (forecast, _, transaction) =>
       new Mistake('', t('risk.refused', { payment: transaction?.recover.payment, why: refusalWords(forecast) })),
     transactions({ file }) {
       const chosen = [...table.querySelectorAll('input')].filter(box => box.checked);
-      if (!chosen.length) throw new Mistake('', t('form.unchosen', { label: t('payment.payment') }));
+      if (!chosen.length) throw new Mistake('', t('risk.unticked'));
       return chosen.map(box => ({ recover: { payment: box.value, file } }));
     },
   });
@@ -106,10 +156,16 @@ const recovery = table =>
 export async function casePage(month, ranking, name) {
   /** @type {{parts: Api.AidPart[], count: number, amount: string}} */
   const { parts, count, amount } = await request(`/desk/risks/${month}/${ranking}/${name}`, {}, REPORT_MS);
-  const table = partTable(month, parts);
+  const [recoveries, suspension] = await Promise.all([recoveriesOf(name, parts), suspensionOf(name)]);
+  const waiting = new Set(
+    recoveries.filter(({ state }) => state === 'waiting' || state === 'unknown').flatMap(paymentsOf),
+  );
+  const table = partTable(month, parts, waiting);
   const measure = isClerk(name)
     ? clerkLink(month, name, t('risk.work'))
-    : measureLink('suspend', name, t(isInstitution(name) ? 'risk.suspend.institution' : 'risk.suspend.person'));
+    : suspension
+      ? measureLink('lift_suspension', name)
+      : measureLink('suspend', name, t(isInstitution(name) ? 'risk.suspend.institution' : 'risk.suspend.person'));
   return h(
     'div.listing',
     answer(
@@ -117,6 +173,8 @@ export async function casePage(month, ranking, name) {
       count > parts.length ? t('risk.cut', { shown: parts.length, count }) : t('risk.case.more'),
     ),
     h('p.rare', h('a.link', { href: `#/risks/${month}` }, t('risk.back')), measure),
-    parts.some(mayRecover) ? recovery(table) : count > 0 && table,
+    suspension && h('p.pending', t('risk.suspended', { day: day(suspension.since), file: suspension.file })),
+    recoveries.length > 0 && section(t('risk.recoveries'), itemTable(recoveries, true)),
+    table.querySelector('input') ? recovery(table) : count > 0 && table,
   );
 }

@@ -14,6 +14,7 @@ import { timeOf } from './general.js';
  * @property {string} [hint]
  * @property {boolean} [isSwitch]
  * @property {(version: Version) => string[]} [days] The days, if it is a list of them.
+ * @property {(value: number) => string} [inUnits] Writes a number of the API as its field does.
  * @property {(version: Version) => string} show
  * @property {(version: Version) => string} text What its field begins with.
  * @property {(version: Version, text: string, before: string) => void} set `before` is what the field began with.
@@ -21,6 +22,9 @@ import { timeOf } from './general.js';
 
 const DAY_MS = 86_400_000;
 const MINUTE_MS = 60_000;
+/** What was typed stays after a change of language, so these words count in both. */
+const UNLIMITED = /^(不限|no limit)$/i;
+const UNOFFERED = /^(未开办|not offered)$/i;
 
 /** @type {Record<string, {keys: string[], date?: string}>} The fields that name each setting, and its date. */
 export const SETTINGS = {
@@ -116,8 +120,8 @@ function tariffEntry() {
     show: version =>
       version.exactly ? t('fact.yuan', { amount: money(version.exactly) }) : text(version) || t('setting.unset'),
     set(version, typed) {
-      version.any_amount = typed === t('setting.unlimited') ? {} : undefined;
-      version.not_offered = typed === t('setting.unoffered') ? {} : undefined;
+      version.any_amount = UNLIMITED.test(typed) ? {} : undefined;
+      version.not_offered = UNOFFERED.test(typed) ? {} : undefined;
       version.exactly = version.any_amount || version.not_offered ? undefined : yuanOf('exactly', typed);
     },
   };
@@ -154,30 +158,34 @@ function plainEntry(field) {
   const isPause = name.startsWith('policy.closed_');
   const isLimit = /raises_per_day|raise_max|refund_days/.test(name);
   const followsPolicy = isLimit && path[0] === 'terms';
-  const words = labelOf(field).replace(/^.* \/ |（(毫秒|当日分钟)）| ms$| minute$/g, '');
+  const words = labelOf(field).replace(/^.* \/ |（(毫秒|当日分钟)）/g, '');
+  /** @param {number} value */
+  const inUnits = value =>
+    isClock ? new Date(value * MINUTE_MS).toJSON().slice(11, 16) : String(Number((value / factor).toPrecision(10)));
 
   /** @param {Version} version */
   function text(version) {
     const value = valueOf(version, field) ?? (name.endsWith('last_bill_days') ? 30 : '');
     if (value === '' || form === 'bool') return String(value);
     if (isLimit && !Number(value)) return t('setting.unlimited');
-    if (isClock) return new Date(Number(value) * MINUTE_MS).toJSON().slice(11, 16);
-    return String(form === 'amount' ? value : Number((Number(value) / factor).toPrecision(10)));
+    return form === 'amount' ? String(value) : inUnits(Number(value));
   }
   /** @param {string} typed */
   function parse(typed) {
     if (!typed && followsPolicy) return undefined;
     if (!typed) throw new Mistake(name, t('form.empty', { label: words }));
     if (form === 'bool') return typed === 'true';
-    const given = isLimit && typed === t('setting.unlimited') ? '0' : plain(typed);
+    const given = isLimit && UNLIMITED.test(typed) ? '0' : plain(typed);
     if (form === 'amount') return yuanOf(name, given);
     const found = (isClock ? /^([01]?\d|2[0-3]):([0-5]\d)$/ : unit ? /^\d+(\.\d+)?$/ : /^\d+$/).exec(given);
     if (!found) throw new Mistake(name, t(isClock ? 'setting.clock' : 'setting.number'));
+    if (Number(given) * factor > Number.MAX_SAFE_INTEGER) throw new Mistake(name, t('setting.large', { label: words }));
     return isClock ? Number(found[1]) * 60 + Number(found[2]) : Math.round(Number(given) * factor);
   }
   return {
     name,
     text,
+    inUnits,
     isSwitch: form === 'bool',
     label: words[0].toUpperCase() + words.slice(1) + (unit && t(`setting.in.${unit}`)),
     hint: isLimit

@@ -6,6 +6,7 @@ import { catalogue, me, versionsOf } from './api.js';
 import { Mistake, noteField, selectField, textField } from './fields.js';
 import { mistakeOf } from './form.js';
 import { fieldFor, yesOrNo } from './general.js';
+import { begunOf, beginWith } from './kept.js';
 import { groupsOf, inForce, SETTINGS } from './setting-entries.js';
 
 /** @typedef {import('./api.js').Version} Version */
@@ -23,12 +24,25 @@ function valueSoFar(field) {
   }
 }
 
-/** @param {import('./setting-entries.js').Entry} entry `begun` is the text that the version has put into its field. */
+/** @param {import('./setting-entries.js').Entry} entry */
 function rowOf(entry) {
   const naming = { name: entry.name, label: entry.label, hint: entry.hint, mayBeEmpty: true };
   const field = entry.isSwitch ? selectField({ ...naming, options: yesOrNo() }) : textField(naming);
   field.element.classList.toggle('wide', !!entry.days);
-  return { entry, field, begun: '' };
+  return { entry, field, control: controlOf(field) };
+}
+
+/** @param {Version} calendar The ledger would refuse these without naming the day. */
+function checkCalendar({ year, holidays = [], workdays = [] }) {
+  /** @type {Array<[string, string, string|undefined]>} */
+  const faults = [
+    ['holidays', 'setting.otherYear', holidays.find(day => !day.startsWith(`${year}-`))],
+    ['workdays', 'setting.otherYear', workdays.find(day => !day.startsWith(`${year}-`))],
+    ['workdays', 'setting.clash', holidays.find(day => workdays.includes(day))],
+    ['workdays', 'setting.weekday', workdays.find(day => ![0, 6].includes(new Date(day).getUTCDay()))],
+  ];
+  const [field, key, day] = faults.find(([, , found]) => found) || [];
+  if (field && key) throw new Mistake(field, t(key, { day, year }));
 }
 
 /** @type {(verb: string, given: string[]) => import('./tasks.js').Work} The address may have the values of its keys. */
@@ -50,7 +64,7 @@ export function settingWork(verb, given) {
   /** @type {() => Record<string, string>} */
   const named = () => Object.fromEntries(naming.map(field => [field.name, valueSoFar(field)]));
   /** @param {typeof rows[0]} row */
-  const isTouched = ({ field, begun }) => controlOf(field).value.trim() !== begun;
+  const isTouched = ({ control }) => control.value.trim() !== begunOf(control);
   const markTouched = () => rows.forEach(row => row.field.element.classList.toggle('touched', isTouched(row)));
   let asked = '';
 
@@ -61,7 +75,7 @@ export function settingWork(verb, given) {
     const version = inForce(await versionsOf(verb, names), (date && Date.parse(names[date])) || now());
     for (const row of question === asked ? rows : []) {
       const text = row.entry.text(version);
-      if (!isTouched(row) || controlOf(row.field).value === text) row.begun = controlOf(row.field).value = text;
+      if (!isTouched(row) || row.control.value === text) beginWith(row.control, text);
     }
     markTouched();
     return version;
@@ -69,7 +83,13 @@ export function settingWork(verb, given) {
 
   return {
     intro: t('setting.intro'),
-    fieldOf: { EFFECTIVE_IN_PAST: date || '' },
+    fieldOf: { EFFECTIVE_IN_PAST: date || '', PERIOD_EMPTY: 'until' },
+    failed({ error: { field, limits } }) {
+      const entry = limits && rows.find(row => row.entry.name === field)?.entry;
+      if (!entry) return undefined;
+      const [least, most] = limits.map(entry.inUnits);
+      return new Mistake(field, t('setting.limits', { label: entry.label, least, most }));
+    },
     fields: [
       ...naming,
       ...groups.flatMap(group => [h('h3', group.title || t('setting.values')), ...group.rows.map(row => row.field)]),
@@ -86,13 +106,10 @@ export function settingWork(verb, given) {
       const before = await begin();
       /** @type {Version} */
       const after = { ...JSON.parse(JSON.stringify(before)), ...named() };
-      rows
-        .filter(isTouched)
-        .forEach(({ entry, field, begun }) => entry.set(after, controlOf(field).value.trim(), begun));
+      rows.filter(isTouched).forEach(({ entry, control }) => entry.set(after, control.value.trim(), begunOf(control)));
       if (rows.every(({ entry }) => entry.show(before) === entry.show(after)))
         throw new Mistake('', t('setting.unchanged'));
-      const clash = after.holidays?.find(day => after.workdays?.includes(day));
-      if (clash) throw new Mistake('workdays', t('setting.clash', { day: clash }));
+      checkCalendar(after);
       return [{ [verb]: after }];
     },
   };

@@ -5,7 +5,7 @@ import { placeOf } from '../provinces.js';
 import { nameOf, t } from '../words.js';
 import { generalVerb } from './general-words.js';
 import { entriesOf, moment, ranges, startOf, unlessEnded } from './setting-entries.js';
-import { verbOf } from './steps.js';
+import { fieldsOf, verbOf } from './steps.js';
 
 /** @typedef {import('./api.js').Version} Version */
 /** @typedef {import('./api.js').Item} Item */
@@ -65,11 +65,13 @@ export const settingVerb = {
         h('span.warning', t('setting.undone', { time: moment(startOf(next)), label, value: entry.show(next) }))
       );
     });
+    const carried = item.steps.slice(1).map(step => moment(fieldsOf(step).effective));
     const heads = ['setting.entry', 'setting.old', 'setting.new'];
     return {
       will: [
         t(changes.length ? 'setting.will' : 'setting.unchanged'),
         startOf(after) > 0 && startOf(after) === startOf(before) && t('setting.same'),
+        carried.length > 0 && t('setting.carried', { times: carried.join(t('list.comma')) }),
         ...warnings,
       ],
       facts: [

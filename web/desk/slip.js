@@ -39,6 +39,6 @@ export function exactly({ steps }) {
 /** @type {(item: Item, words: Explanation) => Element} */
 export const slip = (item, words) => h('article.slip',
   h('header', h('p', t('slip.scheme')), h('h2', t('slip.title', { what: titleOf(item) }))),
-  facts([[t('slip.outcome'), h('b', item.state === 'done' && words.headline || t(`stage.${item.state}`))], ...words.facts]),
+  facts([[t('slip.outcome'), h('b', item.state !== 'partly_done' && words.headline || t(`stage.${item.state}`))], ...words.facts]),
   words.details, h('ul', (words.notes || []).filter(Boolean).map(note => h('li', note))), record(item),
   h('footer', (words.persons ? ['slip.sign', 'slip.stamp'] : ['slip.sign.maker', 'slip.sign.checker']).map(key => h('p', t(key)))));

@@ -12,3 +12,9 @@ export const fieldsOf = step => Object(step.transaction)[verbOf(step)];
 /** @type {<Kind extends keyof Api.Event>(step: Step, kind: Kind) => Api.Event[Kind][]} Its events of a kind: those of the result, or else of the forecast. */
 export const eventsOf = (step, kind) =>
   ((step.result || step.forecast)?.events || []).map(event => event[kind]).filter(Boolean);
+
+/** @param {Step} step Its result, or else its forecast, if that is a refusal. */
+export const refusalOf = step => [step.result || step.forecast].find(one => one && one.outcome !== 'OUTCOME_DONE');
+
+/** @type {(item: import('./api.js').Item, id: string) => Partial<import('./api.js').Particulars>} Empty if its maker could not read the record. */
+export const particularsOf = (item, id) => item.particulars?.[id] || {};

@@ -4,7 +4,8 @@ import { t } from '../words.js';
 import { draft } from './api.js';
 import { explain, preview } from './explain.js';
 import { Mistake } from './fields.js';
-import { forget, plainForm } from './form.js';
+import { plainForm } from './form.js';
+import { forget } from './kept.js';
 import { order } from './orders.js';
 import { reasonOf, refusalWords } from './refusals.js';
 
@@ -19,13 +20,15 @@ import { reasonOf, refusalWords } from './refusals.js';
  * @property {(values: Values) => Record<string, string>} [references] The bank's, by the payees' provinces.
  * @property {Record<string, string>} [fieldOf] The field that a refusal concerns, by its reason.
  * @property {(forecast: Api.Result, values: Values, transaction?: Api.Transaction) => Mistake|undefined} [refused] For refusals that need more than that.
+ * @property {(problem: import('../server.js').Problem) => Mistake|undefined} [failed] For errors of the desk that the form can say better.
  * @property {import('./form.js').Form['changed']} [changed]
  * @property {() => void} [close] Gives the form a button to cancel it. Escape does the same.
  */
 
 /** @type {(work: Work, values: Values) => Promise<import('./api.js').Item>} Fails if the ledger would refuse. */
 async function check(work, values) {
-  const item = await draft({ transactions: await work.transactions(values), note: values.note, references: work.references?.(values) });
+  const item = await draft({ transactions: await work.transactions(values), note: values.note, references: work.references?.(values) })
+    .catch(problem => Promise.reject(work.failed?.(problem) || problem));
   if (item.may.includes('send')) return item;
   const forecast = item.steps.map(step => step.forecast).find(one => one && one.outcome !== 'OUTCOME_DONE') || /** @type {Api.Result} */ ({});
   throw work.refused?.(forecast, values, item.steps.find(step => step.forecast === forecast)?.transaction) || new Mistake(work.fieldOf?.[reasonOf(forecast)] || '', refusalWords(forecast));
@@ -54,8 +57,11 @@ export function workForm(work) {
     discard();
     const item = await check(work, values), words = preview(item, await explain(item));
     if (!isCurrent()) return;
-    const confirm = h('button.primary', { type: 'button', onclick: () => order(item, 'send') },
-      t(item.needs_approval ? 'form.submit' : 'form.confirm'));
+    const confirm = h('button.primary', { type: 'button', onclick() {
+      // Back must not offer the same work again.
+      forget(work.key);
+      order(item, 'send');
+    } }, t(item.needs_approval ? 'form.submit' : 'form.confirm'));
     first.hidden = true;
     second.replaceChildren(words, h('p.buttons', confirm, cancel()));
     // Not the button: a second press of Enter must not confirm what nobody has read.

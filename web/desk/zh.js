@@ -27,6 +27,7 @@ export const zh = {
     day: '日期无法识别，请按 2026-10-03 的格式填写。', 'day.hint': '例如 2026-10-03 或 20261003',
     file: '案号', 'file.hint': '本单位的案号或文号，例如 YB-2026-12。请勿填写姓名或证件号码。',
     note: '备注', 'note.hint': '仅保存在经办台。请勿填写姓名或证件号码。', other: '查看该业务单',
+    reference: '注意：银行流水号 {reference} 已用于另一张业务单的付款。确属同一笔转账的，方可继续。',
     check: '下一步', cancel: '取消', confirm: '确认办理', submit: '提交复核', will: '办理内容，请核对',
     once: '尚未办理。确认后立即生效。', eyes: '尚未办理。本业务须双人复核，复核通过后写入账本。',
   },
@@ -76,6 +77,7 @@ export const zh = {
     direction: '共济方向', gives: '本人共济给亲属', gets: '亲属共济给本人', card: '亲属的证件号码', kinship: '该亲属是本人的',
     area: '参保地', 'area.hint': '请填写六位医保区划代码，也可输入地名后选择。', 'self.insured': '本人的参保信息', 'relative.insured': '亲属的参保信息',
     'self.unknown': '账本尚未登记本人。请按全国医保信息平台的记录填写险种和参保地。',
+    'self.elsewhere': '本单位只能登记本地的参保人。参保地无误的，此人已由其他经办机构登记，请到该机构办理。',
     'relative.unknown': '账本尚未登记该亲属。请核对证件号码，再按全国医保信息平台的记录填写险种和参保地。',
   },
   premium: {
@@ -101,7 +103,8 @@ export const zh = {
   fact: {
     person: '参保人', donor: '共济人', beneficiary: '被共济人', kinship: '亲属关系', 'kinship.is': '被共济人是共济人的{kin}',
     relation: '共济关系编号', yuan: '{amount} 元', added: '本次增加额度', applied: '申请额度', unused: '办理后未使用额度', available: '办理后账户可用余额',
-    returned: '退回共济人', 'returned.later': '{day} 退回共济人', premium: '保费', own: '本人账户支付', aid: '{donor}共济支付',
+    returned: '退回共济人', 'returned.later': '到期退回共济人',
+    'unused.now': '现有未使用额度', 'unused.funded': '落实后未使用额度', recalled: '申请收回', premium: '保费', own: '本人账户支付', aid: '{donor}共济支付',
     cash: '现金支付', ended: '解除共济关系数', former: '原号码', new: '新号码', wrong: '错误号码', right: '正确号码',
     keeps: '保留资金的参保人', returns: '恢复的参保人',
   },
@@ -114,10 +117,9 @@ export const zh = {
     quota: '从共济人的个人账户冻结 {amount} 元，被共济人立即可用。', offer: '从共济人的个人账户冻结 {amount} 元，被共济人确认后可用。',
     apply: '向本省账簿申请冻结 {amount} 元，落实后被共济人方可使用。', accept: '{amount} 元计入额度，被共济人立即可用。',
     final: '额度未使用的部分在解除共济关系时退回。', never: '该额度已过有效期，本次改为长期有效。',
-    release: '共济关系立即解除，被共济人不能再使用该关系支付。', return: '未使用的额度 {amount} 元退回共济人。',
-    'return.later': '未使用的额度 {amount} 元于 {day} 退回共济人。', 'return.none': '没有需要退回的额度。',
+    release: '共济关系立即解除，被共济人不能再使用该关系支付。',
     recall: '收回未使用的额度 {amount} 元，退回共济人。共济关系保留。', wallet: '开通医保钱包。此后本人可用个人账户和亲属的额度支付。',
-    retained: '其中退费 {amount} 元仍可能被冲正，冻结至 {time} 后方可使用。', close: '注销医保钱包。重新开通前，不能用钱包支付。',
+    close: '注销医保钱包。重新开通前，不能用钱包支付。',
     premium: '缴纳 {name} {amount} 元。', cash: '须向参保人收取现金 {amount} 元。', 'cash.none': '无需收取现金。',
     death: '登记该参保人死亡。其个人账户（如有）同时冻结。', 'death.relations': '同时解除 {count} 个共济关系；即使撤销死亡登记，也不会恢复。',
     'death.many': '其全部共济关系将分批解除；即使撤销死亡登记，也不会恢复。', date: '更正已登记的死亡日期。',
@@ -125,7 +127,18 @@ export const zh = {
     'revoke.province': '本业务由省级复核人复核。', replace: '改用新号码。账户、共济关系和记录不变，原号码仍可查到本人。',
     join: '注意：新号码已有参保记录，两条记录将合并为一人。请确认确为同一人。',
     free: '错误号码不再指向本人，其真正的持有人可以登记。本人的账户、共济关系和记录不变。',
+    'free.book': '账户由本省记账的，本省账簿能按正确号码找到该账户之前，此人给出的额度不能支付。',
     part: '撤销最近一次合并，两人各自恢复原有的号码和参保信息。', 'part.money': '恢复的参保人账户为空；全部资金及合并后办理的业务留在另一人名下。',
+  },
+  returns: {
+    now: '未使用的额度 {amount} 元退回共济人。', later: '未使用的额度 {amount} 元于 {time} 退回共济人。',
+    retained: '未使用的额度 {amount} 元来自仍可能撤销的退费，冻结至 {time} 后退回共济人。',
+    note: '来自退费的款项冻结至上述时间。此前退费被撤销的，该款项重新用于支付原单据。',
+    none: '没有需要退回的额度。', of: '共济关系 {relation}：', at: '，{time} 退回',
+  },
+  concern: {
+    large_gift: '复核原因：30 天内与 {person} 有关的额度合计 {sum} 元，超过 {threshold} 元。',
+    direct_aid: '复核原因：家庭共济可直接使用共济人的整个账户。', second_spouse: '复核原因：其中一方已绑定另一位配偶。',
   },
   did: {
     bind: '共济关系已建立', propose: '申请已发出，待共济人接受', 'propose.note': '共济人接受并设置额度后，被共济人方可使用。',
@@ -135,7 +148,7 @@ export const zh = {
     close: '医保钱包已注销', revoke: '死亡登记已撤销', replace: '证件号码已更正', part: '合并已撤销',
   },
   applied: {
-    OPEN: '已申请额度 {amount} 元，待本省账簿落实', 'OPEN.note': '落实前不能使用。{time} 前仍未落实的，申请失效。',
+    OPEN: '已申请额度 {amount} 元，待本省账簿落实', 'OPEN.note': '落实前不能使用。', lapses: '{time} 前仍未落实的，申请失效。',
     FUNDED: '额度 {amount} 元已落实', 'FUNDED.note': '本省账簿已冻结该笔资金。额度未使用的部分在解除共济关系时退回。',
     DECLINED: '额度申请被本省账簿驳回：{reason}', 'DECLINED.note': '额度未增加，未冻结资金。',
     LAPSED: '额度申请已失效', 'LAPSED.note': '额度未增加。如仍需要，请重新设置。',
@@ -144,7 +157,7 @@ export const zh = {
   // 业务单
   stage: {
     draft: '未提交', waiting: '待复核', unknown: '结果未知', done: '已办理', refused: '未能办理', partly_done: '部分办理',
-    rejected: '已退回', withdrawn: '已撤回', outdated: '已失效',
+    applied: '待本省账簿落实', declined: '本省账簿未落实', rejected: '已退回', withdrawn: '已撤回', outdated: '已失效',
   },
   item: {
     draft: '{what}：尚未提交', 'draft.more': '本业务尚未办理。{why}', waiting: '{what}：待复核',
@@ -160,6 +173,8 @@ export const zh = {
     'outdated.maker.more': '经办人已调离该岗位，本业务未办理。如仍需要，请由在岗人员重新办理。', lost: '{what}：结果无法自动核实',
     'lost.more': '经办台与账本的连接中断过久，或该参数在此期间已被他人修改。请先查看有关记录，确认是否已经办理，并告知系统管理员。',
     missing: '未找到该业务单', 'missing.more': '该业务单不存在、已过保存期限，或不属于本单位。如经办台的存储曾丢失或恢复，业务仍可能已经办理，请先查看有关记录。',
+    hopeless: '按当前情况，本业务不能办理：{why}', hindered: '按当前情况，其中 {count} 项不能办理：{why}',
+    figures: '以下金额是 {time} 的试算结果，此后可能已有变化。',
     record: '经办记录', asked: '申请内容',
     sent: '业务原文（{count} 条）', approve: '复核通过', reject: '退回', why: '退回原因',
     withdraw: '撤回', compare: '比对', 'compare.title': '比对申请材料上的证件号码', 'compare.yes': '✓ 与 {id}… 一致',
@@ -169,6 +184,7 @@ export const zh = {
     scheme: '职工基本医疗保险个人账户共济', title: '业务回执：{what}', outcome: '办理结果', office: '经办机构', maker: '经办人',
     made: '经办时间', checker: '复核人', checked: '复核时间', decision: '交易位置', many: '{first} 至 {last}，共 {count} 条',
     item: '业务单号', sign: '申请人签字', stamp: '经办机构盖章', 'sign.maker': '经办人签字', 'sign.checker': '复核人签字', print: '打印回执',
+    bare: '账本已办理本业务，但经办台未取得办理明细，请查看参保人的记录。',
   },
   next: { counter: '下一位', inbox: '返回待复核', person: '查看参保人' },
   list: {

@@ -34,7 +34,17 @@ pub async fn show(
     Extension(viewer): Extension<Clerk>,
     Path(id): Path<String>,
 ) -> Result<Response> {
-    Ok(json_response(&desk.workflow.find(parse_id(&id)?, &viewer).await?.to_json(&viewer)))
+    Ok(json_response(&desk.workflow.show(parse_id(&id)?, &viewer).await?.to_json(&viewer)))
+}
+
+/// The same with new forecasts, for whoever is about to decide on it.
+pub async fn forecast(
+    State(desk): State<Arc<Desk>>,
+    Extension(viewer): Extension<Clerk>,
+    Path(id): Path<String>,
+) -> Result<Response> {
+    let item = desk.workflow.find(parse_id(&id)?, &viewer).await?;
+    Ok(json_response(&desk.workflow.forecast_again(item, &viewer).await?.to_json(&viewer)))
 }
 
 pub async fn act(
@@ -71,7 +81,8 @@ pub async fn list(
         (Some("inbox"), _) => open(&|item| item.state == ItemState::Waiting),
         (Some("open"), Some(month)) => open(&|item| item.month.as_deref() == Some(month)),
         (Some("mine"), _) => {
-            store.made_by(viewer.login.clone()).await?.iter().map(|item| item.to_json(&viewer)).collect()
+            let made = desk.workflow.with_answers(store.made_by(viewer.login.clone()).await?).await?;
+            made.iter().map(|item| item.to_json(&viewer)).collect()
         }
         (Some("open"), None) => return Err(malformed_request().at("month")),
         _ => return Err(malformed_request().at("list")),

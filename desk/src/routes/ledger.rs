@@ -15,7 +15,7 @@ use std::time::Duration;
 /// The deadline of a query with all its attempts.
 const DEADLINE: Duration = Duration::from_secs(10);
 /// The beginnings of the paths that pages ask for.
-const RECORDS: &str = "activity applications areas cases cluster decisions holds institutions months offers payments persons \
+const RECORDS: &str = "activity applications areas bills cases cluster decisions holds institutions months offers payments persons \
     policy proofs provinces refunds relations server";
 /// The lists of a whole office below these, which no page needs.
 const BULK: [&str; 3] = ["accounts", "aid", "book-accounts"];

@@ -7,7 +7,9 @@ use crate::statement::{Job, Kind};
 use axum::Extension;
 use axum::extract::{Path, State};
 use axum::response::Response;
+use serde_json::{Value, json};
 use statement::data::Owner;
+use statement::payees::Warning;
 use std::sync::Arc;
 
 /// Answers with a file of the office of whoever asks.
@@ -22,12 +24,13 @@ pub async fn download(
     // The nation owes nothing, and has no statement.
     let owner = Owner::from_code(&clerk.office.to_string()).ok_or_else(Error::not_found)?;
     let client = desk.client.on_behalf_of(&clerk.ledger_name());
-    let download = desk.statements.write(Job { client, month, owner, kind }).await?;
+    let job = Job { client, month, owner, kind };
+    let download = desk.downloads.write(move |dir| job.write(dir)).await?;
     tracing::info!(login = clerk.login, file = download.name, "a statement is downloaded");
-    Ok(download.into_response(kind))
+    Ok(download.into_response())
 }
 
-/// What that office owes its institutions for a closed month.
+/// What that office owes its institutions for a closed month, and those that it should not simply pay.
 pub async fn payees(
     State(desk): State<Arc<Desk>>,
     Extension(clerk): Extension<Clerk>,
@@ -36,10 +39,17 @@ pub async fn payees(
     clerk.require_any(&[Role::Finance, Role::Approver, Role::Auditor])?;
     let month = wire::month_from_proto("month", &month).map_err(|_| Error::not_found())?;
     let owner = Owner::from_code(&clerk.office.to_string()).ok_or_else(Error::not_found)?;
-    let due = desk
-        .statements
-        .due_to_institutions(&desk.client.on_behalf_of(&clerk.ledger_name()), month, owner)
-        .await?;
-    let [due, to_collect] = [due.to_pay, due.to_collect].map(wire::format_fen);
-    Ok(json_response(&serde_json::json!({"due": due, "to_collect": to_collect})))
+    let client = desk.client.on_behalf_of(&clerk.ledger_name());
+    let payees = desk.payees.read(&client, month, owner, &desk.downloads).await?;
+    let [due, to_collect] = [payees.dues().to_pay, payees.dues().to_collect].map(wire::format_fen);
+    let warning = |warning: Warning| {
+        json!({
+            "institution": warning.institution.as_str(),
+            "due": wire::format_fen(warning.due),
+            "recovered_since": wire::format_fen(warning.recovered_since),
+            "suspension": warning.suspension,
+        })
+    };
+    let warnings: Value = payees.warnings().into_iter().map(warning).collect();
+    Ok(json_response(&json!({"due": due, "to_collect": to_collect, "warnings": warnings})))
 }

@@ -3,7 +3,8 @@
 use super::guard::{Json, malformed_request};
 use crate::desk::Desk;
 use crate::error::{Error, Result, json_response};
-use crate::item::{Item, Signer};
+use crate::export::{Export, Format};
+use crate::item::{Item, search_key};
 use crate::staff::{Clerk, SUPERVISORS};
 use crate::store::Search;
 use axum::Extension;
@@ -24,7 +25,7 @@ const CASE_PARTS: usize = 1_000;
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Filter {
-    /// The id of an item or a person, a bank's reference, or a case number.
+    /// The id of an item or a person, a bank's reference, a case number, or an institution's code.
     term: Option<String>,
     /// The login or the name of the maker or the checker.
     clerk: Option<String>,
@@ -32,6 +33,29 @@ pub struct Filter {
     from: Option<u32>,
     until: Option<u32>,
     before: Option<String>,
+}
+
+impl Filter {
+    /// The search, and the test for what it finds.
+    fn parse(self, viewer: &Clerk) -> Result<(Search, impl Fn(&Item) -> bool + Clone + Send + use<>)> {
+        let time = |seconds: u32| UNIX_EPOCH + Duration::from_secs(seconds.into());
+        let before = self.before.map(|id| id.parse()).transpose();
+        let search = Search {
+            term: self.term.as_deref().map(search_key),
+            from: self.from.map(time),
+            until: self.until.map(time),
+            before: before.map_err(|_| malformed_request().at("before"))?,
+        };
+        let clerk = self.clerk.as_deref().map(search_key);
+        let viewer = viewer.clone();
+        let is_wanted = move |item: &Item| {
+            let signers = [&item.maker].into_iter().chain(item.check.as_ref().map(|check| &check.checker));
+            let mut names = signers.flat_map(|signer| [&signer.login, &signer.name]);
+            item.is_visible_to(&viewer)
+                && clerk.as_ref().is_none_or(|clerk| names.any(|name| search_key(name) == *clerk))
+        };
+        Ok((search, is_wanted))
+    }
 }
 
 /// Everybody may look for one piece of work. Only supervisors list it all.
@@ -43,28 +67,26 @@ pub async fn search(
     if filter.term.is_none() {
         viewer.require_any(SUPERVISORS)?;
     }
-    let time = |seconds: u32| UNIX_EPOCH + Duration::from_secs(seconds.into());
-    let search = Search {
-        term: filter.term.map(|term| term.trim().to_lowercase()),
-        from: filter.from.map(time),
-        until: filter.until.map(time),
-        before: filter
-            .before
-            .map(|id| id.parse())
-            .transpose()
-            .map_err(|_| malformed_request().at("before"))?,
-    };
-    let reader = viewer.clone();
-    let is_wanted = move |item: &Item| {
-        let is_named = |signer: &Signer| {
-            filter.clerk.as_ref().is_none_or(|clerk| [&signer.login, &signer.name].contains(&clerk))
-        };
-        item.is_visible_to(&reader)
-            && (is_named(&item.maker) || item.check.as_ref().is_some_and(|check| is_named(&check.checker)))
-    };
+    let (search, is_wanted) = filter.parse(&viewer)?;
     let page = desk.workflow.store.search(search, is_wanted).await?;
-    let items: Value = page.items.iter().map(|item| item.to_json(&viewer)).collect();
+    let items = desk.workflow.with_answers(page.items).await?;
+    let items: Value = items.iter().map(|item| item.to_json(&viewer)).collect();
     Ok(json_response(&json!({"items": items, "next": page.next.map(|id| id.to_string())})))
+}
+
+/// Answers with a file of all items that a search finds.
+pub async fn export(
+    State(desk): State<Arc<Desk>>,
+    Extension(viewer): Extension<Clerk>,
+    Path(format): Path<Format>,
+    Json(filter): Json<Filter>,
+) -> Result<Response> {
+    viewer.require_any(SUPERVISORS)?;
+    let (search, is_wanted) = filter.parse(&viewer)?;
+    let export = Export { workflow: desk.workflow.clone(), search, is_wanted, office: viewer.office, format };
+    let download = desk.downloads.write(move |dir| export.write(dir)).await?;
+    tracing::info!(login = viewer.login, file = download.name, "items are exported");
+    Ok(download.into_response())
 }
 
 pub async fn risks(

@@ -35,8 +35,10 @@ const DRAFTS: TableDefinition<u128, ()> = TableDefinition::new("drafts");
 const OPEN: TableDefinition<u128, ()> = TableDefinition::new("open");
 /// The items that are no drafts, by the login of their maker.
 const BY_MAKER: TableDefinition<(&str, u128), ()> = TableDefinition::new("by_maker");
-/// The same, by their search terms. It is built at the first start with a file of 0.4.0.
-const BY_TERM: TableDefinition<(&str, u128), ()> = TableDefinition::new("by_term");
+/// The same, by their search terms. It is built at the first start with a file of 0.6.0 or before.
+const BY_TERM: TableDefinition<(&str, u128), ()> = TableDefinition::new("by_search_key");
+/// The table that it replaces, whose terms kept their full-width letters.
+const FORMER_BY_TERM: TableDefinition<(&str, u128), ()> = TableDefinition::new("by_term");
 
 /// The items that were made in some time, and have a term if one is given.
 #[derive(Clone, Default)]
@@ -97,6 +99,7 @@ impl ItemFile {
         transaction.open_table(DRAFTS)?;
         transaction.open_table(OPEN)?;
         transaction.open_table(BY_MAKER)?;
+        transaction.delete_table(FORMER_BY_TERM)?;
         if transaction.open_table(BY_TERM)?.first()?.is_none() {
             for entry in transaction.open_table(ITEMS)?.iter()? {
                 add_to_lists(&transaction, &serde_json::from_slice(entry?.1.value())?)?;
@@ -116,7 +119,13 @@ impl ItemFile {
     pub fn get(&self, id: ItemId) -> FileResult<Option<Item>> {
         let items = self.database.begin_read()?.open_table(ITEMS)?;
         let stored = items.get(id.as_u128())?;
-        Ok(stored.map(|json| serde_json::from_slice(json.value())).transpose()?)
+        let mut item: Option<Item> = stored.map(|json| serde_json::from_slice(json.value())).transpose()?;
+        // Up to 0.6.0, an application was stored as done, whatever the book would answer.
+        let is_unanswered = |item: &&mut Item| {
+            item.state == State::Done && item.application.is_none() && item.application_id().is_some()
+        };
+        item.as_mut().filter(is_unanswered).into_iter().for_each(|item| item.state = State::Applied);
+        Ok(item)
     }
 
     pub fn put(&self, item: &Item) -> FileResult<()> {
@@ -273,6 +282,17 @@ mod tests {
         };
         assert_eq!(ids(file.made_by("li")), listed);
         assert_eq!(ids(file.open_items()), listed[1..]);
+    }
+
+    #[test]
+    fn an_application_that_was_stored_as_done_waits_for_its_answer() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let file = ItemFile::open(folder.path(), Office::Province(32)).expect("a file");
+        let mut item = Item { state: State::Done, ..death(&clerk("li"), DAY) };
+        item.steps[0].result = Some(serde_json::json!({"index": "7", "events": [{"application_made": {}}]}));
+        file.put(&item).expect("stored");
+        let read = file.get(item.id).expect("read").expect("an item");
+        assert_eq!((read.state, read.application_id()), (State::Applied, Some("7-0".into())));
     }
 
     #[test]

@@ -5,14 +5,13 @@ import { createServer } from 'node:http';
 import { before, test } from 'node:test';
 import { accounts, startBridge } from './book.mjs';
 import { addresses, openDesk, signIn } from './clerk.mjs';
+import { approve, as, begin, card, fillBinding, finish, serve } from './counter.mjs';
 import { dayAt, goTo, idsOf, LAST_MONTH, LAST_MONTH_AT, node, query, startLedger, submit } from './ledger.mjs';
 import { desks, openOffices, startDesk, STRANGER } from './office.mjs';
 import { agencyCertificate, kill, logs, path } from './programs.mjs';
 
 /** @typedef {import('./clerk.mjs').Clerk} Clerk */
 
-/** @param {string} digits Adds the check digit to the first 17 of an invented card. */
-const card = digits => digits + '10X98765432'[[...digits].reduce((sum, digit, at) => sum + Number(digit) * 2 ** (17 - at), 0) % 11];
 const CARDS = {
   // In Suzhou. The ledger does not know the newcomer.
   daughter: card('32050019880312002'), mother: card('32050019600704004'), grandfather: card('32050019380215001'),
@@ -33,7 +32,7 @@ let suzhou;
 let zhengzhou;
 
 before(async () => {
-  await startLedger();
+  await startLedger({ henanIsOutside: false });
   const found = idsOf(...Object.values(CARDS));
   ids = Object.fromEntries(Object.keys(CARDS).map((name, at) => [name, found[at]]));
   /** @type {(area: string, kind: string, names: string[]) => object[]} */
@@ -51,38 +50,6 @@ before(async () => {
   zhengzhou = await signIn('liu.yang');
 });
 
-/** @type {(clerk: Clerk, number: string, headline?: RegExp) => Promise<void>} From the card to the person's page. */
-async function serve(clerk, number, headline = /^(?!查询参保人)/) {
-  await clerk.visit('counter');
-  await clerk.page.keyboard.type(`${number}\n`);
-  await clerk.sees(headline);
-}
-
-/** @type {(clerk: Clerk, task: string) => Promise<void>} */
-async function begin(clerk, task) {
-  await clerk.press(task);
-  await clerk.page.locator('.panel :focus').waitFor();
-}
-
-/** @type {(clerk: Clerk, will: RegExp, headline: string|RegExp) => Promise<string>} Checks and confirms. Returns the item's address. */
-async function finish(clerk, will, headline) {
-  if (!await clerk.page.locator('.preview').count()) await clerk.press('下一步');
-  assert.match(await clerk.answer(), will);
-  await clerk.page.keyboard.press('Tab');
-  assert.match(await clerk.focused(), /确认办理|提交复核/);
-  await clerk.page.keyboard.press('Enter');
-  await clerk.sees(headline);
-  return new URL(clerk.page.url()).hash.slice(2);
-}
-
-/** @type {(clerk: Clerk, number: string, kinship: string) => Promise<void>} */
-async function fillBinding(clerk, number, kinship) {
-  await begin(clerk, '绑定亲属');
-  assert.equal(await clerk.focused(), '亲属的证件号码');
-  await clerk.page.keyboard.type(number);
-  await clerk.choose('该亲属是本人的', kinship);
-}
-
 /** @param {Clerk} clerk The error that a screen reader gives for the control with the focus. */
 const errorAtFocus = clerk => clerk.page.evaluate(() => {
   const control = /** @type {Element} */ (document.activeElement), [id] = String(control.getAttribute('aria-describedby')).split(' ');
@@ -98,20 +65,6 @@ const recheck = clerk => async () => {
 /** @param {string} name The person's relations as a donor. */
 const given = name => query('overview', ids[name]).spendable.given.map((/** @type {any} */ source) => source.relation);
 
-/** @type {(login: string, work: (clerk: Clerk) => Promise<void>) => Promise<void>} */
-async function as(login, work) {
-  const clerk = await signIn(login);
-  await work(clerk);
-  await clerk.close();
-}
-
-/** @type {(clerk: Clerk, item: string, headline: string|RegExp) => Promise<void>} */
-async function approve(clerk, item, headline) {
-  await clerk.visit(item);
-  await clerk.press('复核通过');
-  await clerk.sees(headline);
-}
-
 test('three screens lead from the card to a bound relative, and the slip can be printed', async () => {
   const { page } = suzhou;
   assert.match(await suzhou.text('.who'), /李娜\s+江苏苏州 · 窗口经办/);
@@ -119,7 +72,7 @@ test('three screens lead from the card to a bound relative, and the slip can be 
   await page.reload();
   await suzhou.sees('查询参保人');
   const screens = new Set(['counter']);
-  page.on('framenavigated', () => screens.add(page.url().split('/').slice(4, 6).join('/')));
+  page.on('framenavigated', () => screens.add(page.url().split('/').slice(4, 6).join('/') || 'counter'));
 
   await page.keyboard.type(`${CARDS.daughter}\n`);
   await page.locator('.person').waitFor();
@@ -209,8 +162,7 @@ test('a relative who is new to the ledger is enrolled, and what was typed is kep
 test('a person who is new to the ledger binds a relative', async () => {
   await serve(suzhou, CARDS.newcomer, /未查到该参保人/);
   await fillBinding(suzhou, CARDS.grandfather, '祖父母');
-  await suzhou.press('下一步');
-  assert.match(await suzhou.answer(), /账本尚未登记本人/);
+  assert.match(await suzhou.text('.intro'), /账本尚未登记本人/);
   await suzhou.choose('居民医保', '职工医保');
   await finish(suzhou, /共济人将登记为江苏苏州的职工医保参保人/, '共济关系已建立');
 });
@@ -425,6 +377,7 @@ test('nobody approves an own item, and one that is withdrawn, rejected or out of
   await fillDeath(suzhou, CARDS.grandfather);
   await approver.visit(await finish(suzhou, /登记该参保人死亡/, '待复核'));
   submit({ caller: { agency: '320500' }, set_insurance_status: { person: ids.grandfather, status: 'INSURANCE_STATUS_STOPPED' } });
+  await approver.page.locator('.preview .warning', { hasText: '须重新办理' }).waitFor();
   await approver.press('复核通过');
   await approver.sees('已失效');
   await approver.inspectBoth('item-outdated');

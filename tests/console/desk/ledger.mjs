@@ -1,4 +1,4 @@
-// A node with certificates, whose clock begins in the last month. Jiangsu keeps its accounts outside, and Henan in the ledger.
+// A node with certificates, whose clock begins in the last month. Jiangsu keeps its accounts outside, and so does Henan unless a test says otherwise.
 import { mkdtempSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { requestId } from '../request-id.mjs';
@@ -39,6 +39,10 @@ export function submit(...transactions) {
   return results.map(line => JSON.parse(line)).map(({ index, place = 0 }) => `${index}-${place}`);
 }
 
+/** @type {(institution: string, bill: string, revision: number, beneficiary: string, amount: string, exact?: boolean) => object} */
+export const revision = (institution, bill, revision, beneficiary, amount, exact = false) =>
+  ({ caller: { institution }, revise_bill: { bill, revision, beneficiary, amount, exact } });
+
 /** @type {(...args: string[]) => any} Runs `gongji query`. */
 export const query = (...args) => JSON.parse(gongji(['query', ...args, '-o', 'json']));
 
@@ -46,20 +50,20 @@ export const query = (...args) => JSON.parse(gongji(['query', ...args, '-o', 'js
 export const idsOf = (...numbers) =>
   gongji(['person', 'ids', '--person-key', path('person.key'), '--allow-odd-numbers'], numbers.join('\n')).trim().split('\n');
 
-/** @param {string} effective Opens the areas, with a hospital in each province. */
-function setUp(effective) {
+/** @type {(effective: string, henanIsOutside: boolean) => void} Opens the areas, with a hospital in each province. */
+function setUp(effective, henanIsOutside) {
   const national = { caller: { national: {} } };
   submit(
     ...AREAS.flatMap(area => [{ ...national, register_area: { area } }, { ...national, set_area_open: { area, from: effective } }]),
     JSON.parse(gongji(['scheme', 'policy', '2026-10', '--from', '2099-01-01']).replace(/2099-01-01[^"]*/, effective)),
     { caller: { province: '32' }, set_account_keeping: { province: '32', effective, outside: true } },
-    { caller: { province: '41' }, set_account_keeping: { province: '41', effective, outside: false } },
+    { caller: { province: '41' }, set_account_keeping: { province: '41', effective, outside: henanIsOutside } },
     ...Object.entries(HOSPITALS).map(([area, institution]) => ({ caller: { province: area.slice(0, 2) },
       register_institution: { institution, kind: 'INSTITUTION_KIND_HOSPITAL', area, wallet_open: true } })));
 }
 
 /** Starts the node. Its clock then stands at `LAST_MONTH_AT`. */
-export async function startLedger() {
+export async function startLedger({ henanIsOutside = true } = {}) {
   gongji(['cert', 'ca', '--out', path('ca')]);
   gongji(['person', 'new-key', '--out', path('person.key')]);
   ledgerCertificate('node/32000001');
@@ -72,7 +76,6 @@ export async function startLedger() {
   Object.assign(node, { child, api });
   env.GONGJI_ADDR = api;
   gongji(['cluster', 'init', '--voter', `32000001=${peer},${api}`]);
-  gongji(['scheme', 'key', path('person.key')]);
-  setUp(new Date(LAST_MONTH_AT - 12 * HOUR_MS).toISOString());
+  setUp(new Date(LAST_MONTH_AT - 12 * HOUR_MS).toISOString(), henanIsOutside);
   await goTo(LAST_MONTH_AT);
 }

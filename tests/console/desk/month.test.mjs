@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { before, test } from 'node:test';
 import { places } from '../../../web/provinces.js';
 import { signIn } from './clerk.mjs';
-import { dayAt, goTo, HOSPITALS, LAST_MONTH as MONTH, LAST_MONTH_AT, query, startLedger, submit } from './ledger.mjs';
+import { dayAt, goTo, HOSPITALS, LAST_MONTH as MONTH, LAST_MONTH_AT, query, revision, startLedger, submit } from './ledger.mjs';
 import { openOffices } from './office.mjs';
 import { path } from './programs.mjs';
 import { sheetsOf, unzip } from './workbook.mjs';
@@ -33,9 +33,8 @@ function spend(payer, payee, amount) {
     { caller, enrol_person: { person: donor, insurance: 'INSURANCE_EMPLOYEE', area: payer } },
     { caller: { agency: payee }, enrol_person: { person: beneficiary, insurance: 'INSURANCE_RESIDENT', area: payee } },
     { caller, propose_relation: { donor, beneficiary, kinship: 'KINSHIP_PARENT' } });
-  const funding = payer.startsWith('32') ? [{ caller: { province: '32' }, fund_quota: { relation, amount, reference: `DJ-${relation}` } }]
-    : [{ caller, credit_account: { person: donor, amount, period: MONTH } }, { caller, set_quota: { relation, amount } }];
-  submit(...funding, { caller: { institution }, settle: { beneficiary, institution, amount } });
+  submit({ caller: { province: payer.slice(0, 2) }, fund_quota: { relation, amount, reference: `DJ-${relation}` } },
+    revision(institution, `B-${relation}`, 1, beneficiary, amount));
 }
 
 /** @type {(finance: string, approver: string) => Promise<Office>} */
@@ -366,9 +365,11 @@ test('all provinces are paid with one approval, and the nation sees that all is 
   const { finance, approver } = jiangsu;
   await look(finance);
   await follow(finance, '标记付款', '全部清算项');
+  await finance.fill('应付河南', 'GH-0001');
+  assert.match(await finance.check(), /银行流水号 GH-0001 已用于另一张业务单/);
   await finance.fill('应付河南', 'GH-0002');
   await finance.fill('江苏省内', 'GH-0003');
-  assert.match(await finance.check(), /应付河南\s+2\s+800\.00\s+250\.00\s+550\.00/);
+  assert.match(await finance.check(), /^(?![^]*已用于)[^]*应付河南\s+2\s+800\.00\s+250\.00\s+550\.00/);
   await finance.inspectBoth('month-pay', () => finance.check());
   await handIn(finance);
   await review(approver, '标记付款');
@@ -381,7 +382,7 @@ test('all provinces are paid with one approval, and the nation sees that all is 
   assert.match(await look(finance, `month/${MONTH}/lines/32/32`), /GH-0003/);
   await finance.inspect('month-paid');
   await finance.visit('office');
-  await finance.fill('业务单号', 'gh-0002');
+  await finance.fill('业务单号', 'ｇｈ－0002');
   await finance.page.keyboard.press('Enter');
   assert.match(await finance.text('.items'), /标记付款.*陈静.*赵磊/s);
 
@@ -398,6 +399,16 @@ test('all provinces are paid with one approval, and the nation sees that all is 
   assert.equal(query('fund', '32').fund.balance, '700.00');
 });
 
+test("the auditor's export has each payment with its amount and its reference, however it was marked", async () => {
+  const { approver } = jiangsu;
+  await approver.visit('office');
+  const rows = sheetsOf((await download(approver, '全部导出为工作簿')).content)['业务台账'];
+  assert.deepEqual(rows[2].slice(3, 6), ['金额', '银行流水号', '案号']);
+  const paid = rows.filter(row => row[4]?.startsWith('GH-')).map(row => `${row[4]} ${row[3]}`);
+  assert.deepEqual(paid.sort(), ['GH-0001 450', 'GH-0002 300', 'GH-0002 500', 'GH-0003 80']);
+  assert.ok(rows.some(row => row[3] === '300' && row[5] === 'YB-2026-9'));
+});
+
 test('a recall in a month that was paid long ago is found from the page of a later one', async () => {
   await goTo(Date.now() + 32 * DAY_MS);
   const line = { month: MONTH, payer: NANJING, payee: SUZHOU }, later = dayAt(LAST_MONTH_AT + 25 * DAY_MS).slice(0, 7);
@@ -405,5 +416,6 @@ test('a recall in a month that was paid long ago is found from the page of a lat
     { caller: { province: '32' }, recall_clearing: { ...line, amount: '80.00', file: 'YB-2026-10' } });
   await jiangsu.finance.page.reload();
   assert.match(await look(jiangsu.finance), /1 项待办[^]*申请撤回 1 项付款，共 80\.00 元[^]*该月无往来/);
+  await jiangsu.finance.page.locator('.payees', { hasText: /拨付 200\.50.*拨付 0\.00/ }).waitFor();
   await Promise.all([jiangsu, henan, nation].flatMap(({ finance, approver }) => [finance.close(), approver.close()]));
 });

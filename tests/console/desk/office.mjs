@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { node } from './ledger.mjs';
-import { agencyCertificate, gongjiLine, ledgerCertificate, logs, path, serve, start, until } from './programs.mjs';
+import { agencyCertificate, gongji, gongjiLine, ledgerCertificate, logs, path, serve, start, until } from './programs.mjs';
 
 /** @type {Record<string, {name: string, office: string, role: string|string[]}>} The invented staff, by their logins. */
 export const STAFF = {
@@ -80,8 +80,9 @@ async function startProxy(office) {
   desks[office].site = `https://${address}`;
 }
 
-/** @param {string[]} offices Starts their desks and proxies. The ledger must run. */
+/** @param {string[]} offices Starts their desks and proxies. The ledger must run, with the present time. */
 export async function openOffices(...offices) {
+  gongji(['scheme', 'key', path('person.key')]);
   for (const authority of ['desk-ca', 'proxy-ca', 'staff-ca']) agencyCertificate(authority, authority);
   agencyCertificate('desk', 'desk.example', 'desk-ca');
   agencyCertificate('site', 'sso.example', 'desk-ca');

@@ -4,8 +4,9 @@ import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { before, test } from 'node:test';
 import { addresses, signIn } from './clerk.mjs';
-import { dayAt, goTo, idsOf, LAST_MONTH, query, startLedger, submit } from './ledger.mjs';
+import { dayAt, goTo, idsOf, LAST_MONTH, query, revision, startLedger, submit } from './ledger.mjs';
 import { openOffices, STAFF } from './office.mjs';
+import { until } from './programs.mjs';
 
 /** @typedef {import('./clerk.mjs').Clerk} Clerk */
 
@@ -43,7 +44,7 @@ async function finish(maker, checker, name, will) {
 }
 
 before(async () => {
-  await startLedger();
+  await startLedger({ henanIsOutside: false });
   [owner] = idsOf(OWNER);
   const donors = [owner, ...Array.from({ length: 12 }, () => randomUUID())], caller = { agency: AREA };
   submit(...donors.map(person => ({ caller, enrol_person: { person, insurance: 'INSURANCE_EMPLOYEE', area: AREA } })),
@@ -63,8 +64,7 @@ before(async () => {
     relation = `${steps[0].result.index}-0`;
   }
   gift = (await send(clerk, accomplice, { set_quota: { relation, amount: '50000.00' } })).id;
-  payments = submit(...['30000.00', '19900.00', '100.00'].map(amount =>
-    ({ caller: { institution: PHARMACY }, settle: { beneficiary: stranger, institution: PHARMACY, amount } })));
+  payments = submit(...['30000.00', '19900.00', '100.00'].map((amount, at) => revision(PHARMACY, `B${at}`, 1, stranger, amount)));
   await Promise.all([clerk.close(), accomplice.close()]);
 });
 
@@ -81,8 +81,8 @@ test('a supervisor finds the case, its clerk and all her work', async () => {
   await supervisor.sees('业务台账');
   assert.equal(await supervisor.page.locator('.items tbody tr').count(), 14);
   await supervisor.inspectBoth('office');
-  const [download] = await Promise.all([supervisor.page.waitForEvent('download'), supervisor.press('全部导出')]);
-  assert.match(readFileSync(await download.path(), 'utf8').split('\r\n')[1], new RegExp(`${gift}.*刘洋.*设置额度.*50,000\\.00.*已办理`));
+  const [download] = await Promise.all([supervisor.page.waitForEvent('download'), supervisor.press('全部导出为 csv')]);
+  assert.match(readFileSync(await download.path(), 'utf8').split('\r\n')[1], new RegExp(`设置额度.*已办理.*,50000\\.00,.*刘洋.*${gift}`));
 
   await supervisor.page.keyboard.type(`/${gift}\n`);
   await supervisor.sees(/额度已增加/);
@@ -118,6 +118,7 @@ test('he suspends the pharmacy, and recovers the payments of its case in one ite
 
   await supervisor.visit('risks');
   await supervisor.press(PHARMACY);
+  await supervisor.page.getByRole('button', { name: '全选' }).click();
   await supervisor.page.locator(`[value="${payments[2]}"]`).uncheck();
   await supervisor.fill('案号', 'JC-1');
   await finish(supervisor, colleague, 'recover', /追回 49,900\.00.*JC-1.*P41010000001.*2 笔/s);
@@ -137,11 +138,12 @@ test('the approver of many recoveries sees their institutions, days and patients
   submit(...relations.map(one => ({ caller, set_quota: { relation: one, amount: '3000.00' } })));
   // The last pharmacy takes the most.
   const bills = Array.from({ length: 120 }, (_, at) => ({ beneficiary: patients[at % 3], institution: pharmacies[at % 5], amount: `${1 + at % 5}0.00` }));
-  const paid = submit(...bills.map(settle => ({ caller: { institution: settle.institution }, settle })));
+  const paid = submit(...bills.map((bill, at) => revision(bill.institution, `B${at}`, 1, bill.beneficiary, bill.amount)));
   const today = dayAt(Date.parse(query('payment', paid[119]).payment.at));
 
   const maker = await signIn('guo.wei'), checker = await signIn('tang.xin');
   await maker.visit(`risks/${today.slice(0, 7)}/donor/${donor}`);
+  await maker.press('全选');
   await maker.page.locator('[name=file]').fill('JC-2');
   await maker.press('下一步');
   await maker.answer();
@@ -149,17 +151,6 @@ test('the approver of many recoveries sees their institutions, days and patients
   await maker.sees('待复核');
   const address = new URL(maker.page.url()).hash.slice(2);
   await maker.close();
-
-  // The page does not wait for a slow payment, and one that cannot be read is not left out silently.
-  const lost = `**/v1/payments/${paid[119]}`;
-  await checker.page.route(lost, async (/** @type {any} */ route) => {
-    await checker.page.locator('.preview', { hasText: '正在读取' }).waitFor();
-    await route.fulfill({ status: 503, json: {} });
-  });
-  await checker.visit(address);
-  await checker.page.locator('.preview .warning', { hasText: /1.笔结算.*未能读取/ }).waitFor();
-  assert.doesNotMatch(await checker.text('.preview .facts'), /P4101/);
-  await checker.page.unroute(lost);
 
   await checker.visit(address);
   await checker.page.locator('.preview .facts', { hasText: 'P4101' }).waitFor();
@@ -220,7 +211,7 @@ test('the nation opens an area, and changes single values of its settings', asyn
     [`set_calendar/${year}`, { holidays: `${year}-10-01~${year}-10-03，${year}年1月1日` }, /新值\s+\d+-01-01\s+普通日期/],
     ['set_policy', { effective: `${year}-03-01`, 'policy.raise_max': '2000' }, /新值\s+单次额度上限（元）\s+不限\s+2,000\.00/],
     ['set_policy', { 'policy.own_account_first': 'false', effective: `${year}-04-01` }, /新值\s+先用个人账户\s+是\s+否/],
-    ['set_policy', { effective: tomorrow, 'policy.hold_ms': '45' }, /已排定的版本将在.*03-01.*30\s+45/s],
+    ['set_policy', { effective: tomorrow, 'policy.hold_ms': '45' }, /同时写入已排定于.*03-01.*04-01.*30\s+45/s],
   ];
   for (const [address, fields, will] of work) {
     await maker.visit(`${address.startsWith('set_') ? 'settings' : 'other'}/${address}`);
@@ -231,9 +222,9 @@ test('the nation opens an area, and changes single values of its settings', asyn
     }
     await finish(maker, checker, address.split('/')[0], will);
   }
-  const { policy, versions } = query('policy'), capped = { ...policy, raise_max: '2000.00' };
-  assert.deepEqual(versions.slice(-3).map((/** @type {Api.PolicyVersion} */ version) => version.policy),
-    [{ ...policy, hold_ms: '2700000' }, capped, { ...capped, own_account_first: false }]);
+  const { policy, versions } = query('policy'), held = { ...policy, hold_ms: '2700000' }, capped = { ...held, raise_max: '2000.00' };
+  const byDate = new Map(versions.map((/** @type {Api.PolicyVersion} */ version) => [version.effective, version.policy]));
+  assert.deepEqual([...byDate.values()].slice(-3), [held, capped, { ...capped, own_account_first: false }]);
   assert.equal(query('calendar', year).calendar.holidays.length, 4);
   await maker.visit('settings/419900');
   assert.match(await maker.text('main'), /400\.00.*单次额度上限（元）\s+不限\s+\d+-03-01.起：2,000\.00/s);
@@ -244,6 +235,48 @@ test('the nation opens an area, and changes single values of its settings', asyn
   assert.equal(await maker.text('.tabs [aria-current]'), '参数');
   await maker.inspect('set_area_terms');
   await Promise.all([maker.close(), checker.close()]);
+});
+
+test('a form of a setting keeps only what was typed, and a refusal names the field or the day', async () => {
+  const maker = await signIn('he.ping'), year = Number(dayAt(Date.now() + 2 * 86_400_000).slice(0, 4)) + 1;
+  const field = (/** @type {string} */ name) => maker.page.locator(`[name="${name}"]`);
+  const begun = (/** @type {string} */ name) => until(`${name} has a value`, () => field(name).inputValue());
+  const there = async () => {
+    await maker.switchLanguage();
+    await maker.page.reload();
+    await maker.sees(/./);
+    await maker.switchLanguage();
+  };
+  await maker.visit('settings/set_policy');
+  await field('effective').fill(`${year}-06-01`);
+  await until('the form has the version of June', async () => await field('policy.raise_max').inputValue() === '2000.00');
+  await field('policy.refund_days').fill('90');
+  // A colleague changes another value meanwhile.
+  const june = { ...query('policy').versions.at(-1).policy, proposal_days: 20 };
+  submit({ caller: { national: {} }, set_policy: { effective: `${year}-05-01T00:00:00+08:00`, policy: june } });
+  await there();
+  await begun('policy.proposal_days');
+  await maker.press('下一步');
+  await maker.answer();
+  assert.deepEqual(await maker.page.locator('.changes tbody tr').allInnerTexts(), ['退费期限（天）\t不限\t90']);
+
+  for (const [name, value, words] of /** @type {const} */ ([['hold_ms', '999999', /“预授权有效时间（分钟）”应在.*之间/],
+    ['refund_days', '99999999999', /退费期限（天） ?过大/]])) {
+    await field(`policy.${name}`).fill(value);
+    assert.match(await maker.check(), words);
+    assert.equal(await maker.page.locator(':focus').getAttribute('name'), `policy.${name}`);
+  }
+  await maker.inspectBoth('set_policy-refused', () => begun('policy.proposal_days'));
+
+  await maker.visit(`settings/set_calendar/${year}`);
+  await begun('holidays');
+  await field('holidays').fill(`${year}-10-01~${year}-10-03`);
+  await there();
+  await maker.press('下一步');
+  assert.match(await maker.answer(), /-01-01\s+节假日\s+普通日期/);
+  await field('workdays').fill(`${year + 1}-01-02`);
+  assert.match(await maker.check(), new RegExp(`${year + 1}-01-02 不在`));
+  await maker.close();
 });
 
 test('an expired sign-on asks the clerk to sign in', async () => {

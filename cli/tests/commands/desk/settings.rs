@@ -33,4 +33,13 @@ async fn an_item_shows_what_it_replaces_and_fails_once_that_has_changed() {
     send("2099-05-15", "--terms-floor=3000").await;
     chief.finish("approve", &item).await.in_state("outdated");
     chief.finish("approve", &maker.prepare(april).await).await.in_state("done");
+
+    // The versions that were scheduled before it do not bring the old value back.
+    let found = maker.post("/desk/settings/set_area_terms", json!({"area": SUZHOU})).await.ok();
+    let last =
+        &found["versions"].as_array().and_then(|versions| versions.last()).expect("a version")["terms"];
+    assert_eq!(
+        json!([last["floor"], last["returns_late"], last["pays_premiums"]]),
+        json!(["3000.00", true, false])
+    );
 }

@@ -13,8 +13,11 @@ pub async fn compare_items(country: &Country) {
             let listed = desk.get(maker, "/desk/items?list=mine").await.json();
             for item in items(&listed["items"]) {
                 let is_known = country.sent_items.iter().any(|sent| item["id"] == sent.id);
-                let states: &[&str] =
-                    if is_known { &["done", "refused", "partly_done"] } else { &["outdated"] };
+                let states: &[&str] = if is_known {
+                    &["done", "applied", "declined", "refused", "partly_done"]
+                } else {
+                    &["outdated"]
+                };
                 assert!(states.contains(&text(&item["state"])), "{} is left with {item}", maker.login());
             }
         }

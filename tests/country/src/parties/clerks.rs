@@ -143,7 +143,9 @@ impl Work<'_> {
             item = wait_for(ANSWER_TIMEOUT, format!("the outcome of {item}"), resolved).await;
         }
         match text(&item["state"]) {
-            "done" | "refused" | "partly_done" => Some((item, Team { maker, approver })),
+            "done" | "applied" | "declined" | "refused" | "partly_done" => {
+                Some((item, Team { maker, approver }))
+            }
             "outdated" => None,
             _ => panic!("the item has not ended: {item}"),
         }

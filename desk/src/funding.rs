@@ -1,0 +1,37 @@
+//! Learns whether a province's book has agreed to a quota. Until then, the item is only applied for.
+//!
+//! The desk asks when somebody needs to know, and keeps the answer, so that a slip never changes afterwards.
+
+use crate::error::Result;
+use crate::item::{Item, State};
+use crate::store::Store;
+use client::Client;
+use futures::future::join_all;
+use proto::v1::ApplicationState;
+use std::sync::Arc;
+use std::time::Duration;
+use wire::json::JsonCodec;
+
+/// Items are shown also while the ledger is silent.
+const DEADLINE: Duration = Duration::from_secs(2);
+
+/// The same items, with the answers that have come for their applications.
+pub async fn with_answers(client: &Client, store: &Arc<Store>, items: Vec<Item>) -> Result<Vec<Item>> {
+    let client = client.within(DEADLINE);
+    join_all(items.into_iter().map(|item| with_answer(&client, store, item))).await.into_iter().collect()
+}
+
+async fn with_answer(client: &Client, store: &Arc<Store>, item: Item) -> Result<Item> {
+    let Some(id) = (item.state == State::Applied).then(|| item.application_id()).flatten() else {
+        return Ok(item);
+    };
+    let Ok(found) = client.on_behalf_of(&item.maker_name()).application(id).await else { return Ok(item) };
+    let state = match found.value.state() {
+        ApplicationState::Funded => State::Done,
+        ApplicationState::Declined | ApplicationState::Lapsed => State::Declined,
+        ApplicationState::Open | ApplicationState::Unspecified => return Ok(item),
+    };
+    let application = Some(JsonCodec::of("Application").write(&found.value));
+    let answer = move |item: &mut Item| (item.state, item.application) = (state, application);
+    Ok(store.update(item.id, |item| item.state == State::Applied, answer).await?.item)
+}

@@ -1,0 +1,78 @@
+// A bill that was sent as revisions. They state only the aid, so nothing here says what the till has done.
+import { h } from './dom.js';
+import { clearingOf, recoveryTitle, timeline } from './life.js';
+import { whyCash } from './obstacle.js';
+import { donorOf, fen, money, t } from './words.js';
+
+/** @typedef {Map<string, Api.Relation>} Relations Those that the reader may see, by their ids. */
+
+/** @param {Api.BillRecord} bill */
+export const billHeadline = ({ aid, recovered }) =>
+  t(fen(recovered) ? 'revised.recovered' : fen(aid) ? 'revised.aid' : 'revised.none', {
+    aid: money(aid),
+    recovered: money(recovered),
+  });
+
+/** @param {Api.Payment} payment Why its relatives have paid no more. A revision never asks the own account. */
+export const relativesReasons = payment =>
+  payment.obstacles
+    .filter(({ relation, kind }) => relation || kind === 'OBSTACLE_KIND_NO_RELATION')
+    .map(obstacle => whyCash(obstacle, payment));
+
+/** @param {Api.BillRecord} bill What the last revision has asked for, and why the aid is not more than it is. */
+export function rest({ revision, asked = '0.00', unaided, payments: [last] }) {
+  const values = { revision, asked: money(asked), unaided: money(unaided) };
+  const kind = !fen(asked) ? 'zero' : fen(unaided) ? 'short' : 'whole';
+  // A payment has the reasons of its own revision. A later one that has moved no money has left none.
+  const reasons = kind === 'short' && last?.amount === asked && last.cash === unaided ? relativesReasons(last) : [];
+  return h(
+    'section.passed',
+    h('h2', t(`revised.${kind}`, values)),
+    reasons.length > 0 &&
+      h(
+        'ul',
+        reasons.map(words => h('li', words)),
+      ),
+    kind === 'short' && !reasons.length && h('p', t('revised.unexplained')),
+    h('p.muted', t(kind === 'zero' ? 'revised.zero.more' : 'revised.till')),
+  );
+}
+
+/** @type {(change: Api.BillChange, bill: Api.BillRecord, relations: Relations) => import('./life.js').Step} */
+function stepOf({ decision, at, paying }, { payments }, relations) {
+  /** @type {(key: string, leg: Api.Leg, amount: string) => string} */
+  const share = (key, { relation }, amount) =>
+    t(key, { donor: donorOf(relations.get(relation)), amount: money(amount) });
+  const paid = payments.find(({ payment }) => payment === decision);
+  const owner = payments.find(({ refunds }) => refunds.some(({ refund }) => refund === decision));
+  const refund = owner?.refunds.find(one => one.refund === decision);
+  const words = [];
+  if (owner && refund && paid) words.push(t('revised.replaces', { payment: owner.payment }));
+  else if (owner && refund) {
+    const key = refund.undoes ? 'revised.again' : 'revised.back';
+    words.push(...refund.legs.map(part => share(key, owner.legs[part.leg], part.amount)));
+  }
+  if (paid) {
+    words.push(
+      t('revised.asked', { amount: money(paid.amount) }),
+      ...paid.legs.map(leg => share('revised.leg', leg, leg.amount)),
+      ...(fen(paid.cash) ? [t('revised.then', { cash: money(paid.cash) }), ...relativesReasons(paid)] : []),
+    );
+  }
+  const recovery = owner && refund && recoveryTitle(refund, owner);
+  const standing = t(paid && !refund ? 'revised.paid' : 'revised.changed', { amount: money(paying) });
+  return {
+    at,
+    id: decision,
+    title: recovery || standing,
+    more: [...words, ...(recovery ? [standing] : [])].join(t('revised.gap')),
+  };
+}
+
+/** @type {(bill: Api.BillRecord, relations: Relations) => Element|false} All that has moved its money, and its clearing. */
+export const billLife = (bill, relations) =>
+  bill.changes.length > 0 &&
+  timeline([
+    ...bill.changes.map(change => stepOf(change, bill, relations)),
+    ...[...bill.payments].reverse().flatMap(({ clearing }) => clearing.flatMap(clearingOf)),
+  ]);
