@@ -136,7 +136,7 @@ pub fn lock_exclusive() -> File {
 fn lock_tests(lock: fn(&File) -> std::io::Result<()>) -> File {
     let locked = |name: &str, lock: fn(&File) -> std::io::Result<()>| {
         // In the temporary folder, the files of one user would lock out all others.
-        let path = std::env::current_exe().expect("a test knows its own path").with_file_name(name);
+        let path = crate::program::profile_folder().join(name);
         let file = File::options().create(true).append(true).open(&path);
         let file = file.and_then(|file| lock(&file).map(|()| file));
         file.unwrap_or_else(|error| panic!("lock {}: {error}", path.display()))

@@ -29,11 +29,17 @@ pub fn gongji_bridge() -> &'static Path {
     })
 }
 
-/// Builds a program next to this test: `TARGET/PROFILE/PROGRAM` beside `TARGET/PROFILE/deps/TEST`. `test` is an
-/// integration test of its package.
-fn build(program: &str, package: &str, test: &str) -> PathBuf {
+/// The folder of the programs that belong to this test: `TARGET/PROFILE`. Where below it cargo puts a test, depends on
+/// cargo's version. A test that was copied elsewhere has its own folder.
+pub fn profile_folder() -> PathBuf {
     let test_binary = std::env::current_exe().expect("a test knows its own path");
-    let folder = test_binary.parent().and_then(Path::parent).expect("a test lies in TARGET/PROFILE/deps");
+    let folder = test_binary.ancestors().find(|folder| folder.join(".cargo-lock").exists());
+    folder.or(test_binary.parent()).expect("a file lies in a folder").to_owned()
+}
+
+/// Builds a program in that folder. `test` is an integration test of its package.
+fn build(program: &str, package: &str, test: &str) -> PathBuf {
+    let folder = profile_folder();
     let target = folder.parent().expect("a profile lies in a target folder");
     let workspace = Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the tests lie in the workspace");
     let mut build = published::cargo();
