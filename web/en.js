@@ -117,6 +117,7 @@ export const en = {
     'zero.more': 'The bill was cancelled, or the till got no answer in time and went on without aid. Only the issuer of the bill knows which.',
     whole: 'Revision {revision}, the latest, asks for {asked} yuan, and the aid covers all of that',
     short: 'Revision {revision}, the latest, asks for {asked} yuan, and the aid does not cover {unaided} of that',
+    asks: 'Revision {revision}, the latest, asks for {asked} yuan', replaced: 'The bill was revised, and the payment {payment} has replaced this one',
     unexplained: 'The ledger has not recorded the reason for this revision.',
     till: 'The ledger is told only the aid. The issuer of the bill knows how any rest was paid or given back.',
     paid: 'Aid of {amount} yuan', changed: 'The aid is now {amount} yuan', asked: '{amount} asked for', leg: '{amount} from a {donor}',
@@ -176,7 +177,9 @@ export const en = {
   },
   quota: {
     parts: '{limit} in all, {used} used', held: '{amount} held', direct: 'Paid directly',
-    historic: '{amount} of the rest from the first wallet', returned: 'another {amount} returned to the donor', until: 'valid until {time}',
+    historic: '{amount} of the rest from the first wallet', returned: 'another {amount} taken out unspent',
+    counted: "What a quota has used includes recoveries, and refunds after its end: these go to the donor's account. Quota that was taken out may stay frozen for a while.",
+    until: 'valid until {time}',
     month: '{amount} this month', payment_max: 'at most {amount} a payment', month_max: 'at most {amount} a month',
     applications: '{count} {count:application waits|applications wait} for the province, and {count:is|are} no quota yet',
     offers: '{count} {count:offer waits|offers wait} for the beneficiary',
@@ -276,7 +279,7 @@ export const en = {
       + 'terminated. The rest belongs to the heirs.',
     late: 'The time for their last bills ended on {last}.', other: 'The relative is registered as deceased',
     revoked: 'That registration was revoked, which does not restore this relation',
-    unseen: 'This person is not registered as deceased now. A relation stays ended when the registration of a death is revoked',
+    unseen: "The death was the relative's, unless one of this person was revoked since. A relation stays ended in either case",
   },
   suspension: { IMPERSONATION: "the use of another person's credential", FALSE_SETTLEMENT: 'a false settlement', OTHER: 'another reason' },
   transfer: {

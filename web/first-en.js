@@ -76,7 +76,8 @@ export const en = {
   warning: {
     CLOCK: 'The clock is off: set it. ', CERTIFICATE: 'Renew the certificate. ',
     DISK: 'The disk is nearly full: enlarge it. ', CHECKPOINT: 'Checkpoints are slow: check the disk. ',
-    BACKUP: 'The last backup is old: run gongji backup save. ', SLOW_DISK: 'The disk is slow: check it. ',
+    BACKUP: 'The last backup is old: run gongji backup save. ',
+    UNTESTED_BACKUP: 'The last full backup has not passed a test restore: run gongji backup test. ', SLOW_DISK: 'The disk is slow: check it. ',
     ARCHIVE: 'The backup service has stopped working: see its log. ',
     REPAIR: 'Damaged files were rebuilt: check the disk. ',
     HISTORY: 'Its signed history differs or is late: see gongji status. ', COPY: 'Its disk came back from a copy. ',

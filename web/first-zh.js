@@ -61,7 +61,8 @@ export const zh = {
   },
   warning: {
     CLOCK: '时钟不准，请校准。', CERTIFICATE: '证书即将到期或存在异常，请续期。', DISK: '磁盘空间不足，请扩容。',
-    CHECKPOINT: '检查点写入过慢，请检查磁盘。', BACKUP: '长时间未备份，请运行 gongji backup save。', SLOW_DISK: '磁盘缓慢，请检查。',
+    CHECKPOINT: '检查点写入过慢，请检查磁盘。', BACKUP: '长时间未备份，请运行 gongji backup save。',
+    UNTESTED_BACKUP: '最近的全量备份未通过试恢复，请运行 gongji backup test。', SLOW_DISK: '磁盘缓慢，请检查。',
     ARCHIVE: '备份服务未正常运行，请查看其日志。',
     REPAIR: '文件曾损坏，现已修复，请检查磁盘。',
     HISTORY: '签名的历史不一致或滞后，详见 gongji status。', COPY: '磁盘由副本恢复。',

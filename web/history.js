@@ -39,7 +39,8 @@ const counter = ({ agency }) => agency && t('acted', { office: agencyName(agency
 const when = ({ payment, at }) => h('a', { href: `#/payment/${payment}`, title: second(at) }, minute(at));
 
 /** @param {Api.Payment} payment */
-const where = ({ area, usage, institution }) => `${city(area)}${t('comma')}${word('use', usage)} ${institution}`;
+const where = ({ area, usage, institution, revised, bill }) =>
+  `${city(area)}${t('comma')}${word('use', usage)} ${institution}${revised ? `${t('comma')}${t('payment.bill')} ${bill}` : ''}`;
 
 /** @param {Api.Payment} one A payment for the person. */
 function payment(one) {

@@ -126,13 +126,20 @@ async function showBill(issuer, number, actionsOf) {
     command(`gongji query bill ${issuer} ${number}${addr()}`));
 }
 
+/** A donor's office may not read the bill. A revision that replaces a payment gives its refund and the new payment one id. */
+async function successorOf({ partial, refunds }) {
+  const last = partial && refunds[refunds.length - 1];
+  return last && (await find(`/v1/payments/${last.refund}`))?.payment.payment;
+}
+
 async function show(found, actionsOf) {
   const { payment, header } = found;
   if (payment.revised) return showBill(payment.institution || payment.area.slice(0, 2), payment.bill, actionsOf);
   const relations = await relationsOf(payment.legs);
-  const parts = partsOf(payment, relations);
+  const parts = partsOf(payment, relations), successor = await successorOf(payment);
   return h('div.payment', answer(headline(payment, parts), occasion(payment) + partNote(payment), payment.reversed ? 'down' : 'well'),
-    split(parts), h('div.records', reasons(payment), life(payment, parts, found.hold)),
+    split(parts), h('div.records', successor && h('p.links', h('a', { href: `#/payment/${successor}` }, t('revised.replaced', { payment: successor }))),
+      reasons(payment), life(payment, parts, found.hold)),
     beside(payment, payment, header, actionsOf),
     command(`gongji query payment ${payment.payment}${addr()}`));
 }

@@ -77,6 +77,6 @@ export async function personPage([given, code = ''], _frame, { ofPerson, ofRelat
   return h('div.person', first,
     h('div.records', ofPerson?.(records), warnings, !isDeceased(person) && order(records, actionsOf), lists),
     h('aside', another(t('person.another')), ids(person), personFacts(person),
-      !isDeceased(person) && place(id, institution), h('p.muted', t('person.names')), asOf(header)),
+      !isDeceased(person) && place(id, institution), h('p.muted', t('quota.counted')), h('p.muted', t('person.names')), asOf(header)),
     command(`gongji query overview ${id}${institution && ` --institution ${institution}`}${addr()}`));
 }

@@ -20,9 +20,9 @@ export const relativesReasons = payment =>
     .map(obstacle => whyCash(obstacle, payment));
 
 /** @param {Api.BillRecord} bill What the last revision has asked for, and why the aid is not more than it is. */
-export function rest({ revision, asked = '0.00', unaided, payments: [last] }) {
+export function rest({ revision, asked = '0.00', unaided, recovered, payments: [last] }) {
   const values = { revision, asked: money(asked), unaided: money(unaided) };
-  const kind = !fen(asked) ? 'zero' : fen(unaided) ? 'short' : 'whole';
+  const kind = !fen(asked) ? 'zero' : fen(unaided) ? 'short' : fen(recovered) ? 'asks' : 'whole';
   // A payment has the reasons of its own revision. A later one that has moved no money has left none.
   const reasons = kind === 'short' && last?.amount === asked && last.cash === unaided ? relativesReasons(last) : [];
   return h(

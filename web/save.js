@@ -4,10 +4,11 @@ import { problemWords } from './parts.js';
 import { Problem } from './server.js';
 
 /**
- * Writes a cell. A spreadsheet would run a text that begins like a formula.
+ * Writes a cell as the statements do. A tab keeps a spreadsheet from running a text that begins like a formula, and from
+ * reading an id such as `10-1` or `007` as a date or a number. Amounts have a point.
  * @param {string} text
  */
-const cell = text => `"${text.replace(/^[=+@-]/, "'$&").replace(/"/g, '""')}"`;
+const cell = text => `"${text.replace(/^[=+@-]/, '\t$&').replace(/^\d[\dE/-]*$/i, '$&\t').replace(/"/g, '""')}"`;
 
 /**
  * Writes rows as csv. Excel needs the byte order mark to read it as UTF-8.

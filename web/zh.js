@@ -98,6 +98,7 @@ export const zh = {
     'zero.more': '可能是单据已撤销，也可能是窗口未及时收到应答，改为不用共济支付。具体情况请向开单方查询。',
     whole: '最新的第 {revision} 次修订申请 {asked} 元，已全部由共济支付',
     short: '最新的第 {revision} 次修订申请 {asked} 元，其中 {unaided} 元未能共济',
+    asks: '最新的第 {revision} 次修订申请 {asked} 元', replaced: '单据已修订，本笔结算已由结算 {payment} 取代',
     unexplained: '账本未记录本次修订未能共济的原因。',
     till: '账本只记录共济支付。其余部分如何收取或退还，以开单方的记录为准。',
     paid: '共济支付 {amount} 元', changed: '共济支付变为 {amount} 元', asked: '申请 {amount}', leg: '{donor}支付 {amount}',
@@ -149,7 +150,9 @@ export const zh = {
   },
   quota: {
     parts: '共 {limit}，已用 {used}', held: '预授权冻结 {amount}', direct: '直接支付',
-    historic: '未使用部分含历史额度 {amount}', returned: '另已退回共济人 {amount}', until: '有效期至 {time}', month: '本月已用 {amount}',
+    historic: '未使用部分含历史额度 {amount}', returned: '另有 {amount} 未使用即撤出',
+    counted: '额度的“已用”不扣除追回款和关系结束后的退费，这些款项直接退回共济人的账户。撤出的额度可能暂时仍被冻结。',
+    until: '有效期至 {time}', month: '本月已用 {amount}',
     payment_max: '每笔上限 {amount}', month_max: '每月上限 {amount}',
     applications: '{count} 笔共济申请待本省落实，落实前不计入额度', offers: '{count} 笔额度待被共济人确认',
   },
@@ -232,7 +235,7 @@ export const zh = {
     bills: '死亡当日及以前的就医费用，可由本人账户结算至 {last}（生前已冻结或终止参保的除外）；其余余额支付给继承人。',
     late: '生前就医费用的结算期限已于 {last} 届满。', other: '对方已登记死亡',
     revoked: '该死亡登记已撤销；已解除的共济关系不自动恢复',
-    unseen: '本人当前未登记死亡；死亡登记撤销后，已解除的共济关系不自动恢复',
+    unseen: '登记死亡的是对方，除非本人曾被误登记死亡；已解除的共济关系不自动恢复',
   },
   suspension: { IMPERSONATION: '冒名就医', FALSE_SETTLEMENT: '虚假结算', OTHER: '其他' },
   transfer: {

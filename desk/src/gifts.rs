@@ -4,9 +4,9 @@
 //! relatives or donors get round the threshold.
 
 use crate::error::Result;
-use crate::funding;
 use crate::item::{Concern, Item, State};
-use crate::store::{Search, Store};
+use crate::store::Store;
+use crate::{funding, history};
 use client::{Client, Yuan};
 use proto::v1::transaction::Call;
 use proto::v1::{Kinship, Side};
@@ -50,7 +50,7 @@ pub async fn concern(
     let Some(gift) = gift_of(item) else { return Ok(None) };
     let parties = item.persons();
     for person in &parties {
-        let earlier = recent_items(client, store, person).await?;
+        let earlier = recent_items(client, &maker, store, person).await?;
         let concern = match gift {
             Gift::Account => Some(Concern::DirectAid),
             Gift::Quota(fen) => {
@@ -78,10 +78,14 @@ pub async fn concern(
 }
 
 /// The items about a person that were done, or may still be.
-async fn recent_items(client: &Client, store: &Arc<Store>, person: &str) -> Result<Vec<Item>> {
-    let search =
-        Search { term: Some(person.into()), from: Some(SystemTime::now() - WINDOW), ..Search::default() };
-    let mut items = funding::with_answers(client, store, store.search_all(search).await?).await?;
+async fn recent_items(
+    client: &Client,
+    maker: &Client,
+    store: &Arc<Store>,
+    person: &str,
+) -> Result<Vec<Item>> {
+    let items = history::items_about(maker, store, person, Some(SystemTime::now() - WINDOW)).await?;
+    let mut items = funding::with_answers(client, store, items).await?;
     items.retain(|item| matches!(item.state, State::Waiting | State::Unknown | State::Applied | State::Done));
     Ok(items)
 }

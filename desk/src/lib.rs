@@ -7,7 +7,8 @@
 //! * An `item` is one piece of work. `verbs` says who may do what, and `draft` makes an item of what a clerk has typed.
 //! * `workflow` takes an item through its states. `basis` notices when the records behind it have changed.
 //!   `particulars` keeps what its slip names, and `funding` learns whether a province's book has agreed to a quota.
-//! * `catalogue` describes the verbs of the shared form, and `gifts` finds the gifts that need a second person.
+//! * `catalogue` describes the verbs of the shared form, and `gifts` finds the gifts that need a second person, in the
+//!   `history` of their parties.
 //! * `store` keeps items on disk, and `delivery` sends each one to the ledger until its outcome is known.
 //! * `statement` and `export` write files, which `download` sends.
 //! * `monitor` has the metrics and the health checks.
@@ -28,6 +29,7 @@ mod examples;
 mod export;
 mod funding;
 mod gifts;
+mod history;
 mod identity_number;
 mod item;
 pub mod key_check;

@@ -37,24 +37,34 @@ pub async fn read(client: &Client, item: &Item) -> Result<BTreeMap<String, Value
 
 async fn read_record(client: &Client, record: Record, first: &Step) -> Result<Option<(String, Value)>> {
     Ok(match record {
-        Record::Relation(id) => found(client.relation(&id).await)?.map(|relation| {
-            // The ledger says nothing about the quota after an application, because the book has yet to agree.
-            let applied =
-                first.events("application_made").find_map(|made| yuan::parse(made["amount"].as_str()?));
-            let if_funded =
-                applied.zip(yuan::parse(&relation.unused)).map(|(applied, unused)| applied + unused);
-            let particulars = json!({
+        Record::Relation(id) => {
+            let Some(relation) = found(client.relation(&id).await)? else { return Ok(None) };
+            let mut particulars = json!({
                 "donor": relation.donor,
                 "beneficiary": relation.beneficiary,
                 "kinship": relation.kinship().as_str_name(),
                 "unused": relation.unused,
-                "unused_if_funded": if_funded.map(wire::format_fen),
             });
-            (id, particulars)
-        }),
+            // The ledger says nothing about the quota after an application, because the book has yet to agree.
+            if let Some(made) = first.events("application_made").next() {
+                let mut waiting = 0;
+                for application in &relation.applications {
+                    waiting += fen(&client.application(application).await?.value.amount);
+                }
+                let if_funded =
+                    fen(&relation.unused) + waiting + fen(made["amount"].as_str().unwrap_or_default());
+                particulars["waiting"] = wire::format_fen(waiting).into();
+                particulars["unused_if_funded"] = wire::format_fen(if_funded).into();
+            }
+            Some((id, particulars))
+        }
         Record::Payment(id) => found(client.payment(&id).await)?.map(|payment| {
             let at = payment.at.map(|time| time.to_string());
             (id, json!({"beneficiary": payment.beneficiary, "institution": payment.institution, "at": at}))
         }),
     })
+}
+
+fn fen(amount: &str) -> i128 {
+    yuan::parse(amount).expect("the ledger has written this amount")
 }

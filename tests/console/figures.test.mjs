@@ -115,7 +115,7 @@ function family() {
     zhengzhou('recover', { payment, amount: '100.00', file: 'YB-12' }),
     zhengzhou('set_quota', { relation: his.at, amount: '250.00' }),
     suzhou('set_quota', { relation: hers.at, amount: '200.00' }),
-    sender('person', DAUGHTER)('propose_relation', { donor: DAUGHTER, beneficiary: MOTHER, kinship: 'KINSHIP_PARENT' }),
+    sender('person', MOTHER)('propose_relation', { donor: DAUGHTER, beneficiary: MOTHER, kinship: 'KINSHIP_PARENT' }),
     zhengzhou('register_death', { person: UNCLE }), zhengzhou('date_death', { person: UNCLE, day: '2026-11-03', file: 'SW-1' }),
     zhengzhou('register_death', { person: AUNT }), henan('revoke_death', { person: AUNT, file: 'SW-2' }));
 }
@@ -208,8 +208,8 @@ test('a death that was revoked does not read as a death', async () => {
 });
 
 test('a former id, quota that was taken back, and what waits for others are shown', async () => {
-  allSay([await read('former', `person/${FORMER}`)], '所查编号为曾用编号', `曾用参保人编号\n\n${FORMER}`, '已退回共济人 4,000.00',
-    '1 笔共济申请待本省落实', '前未落实则失效', '待被共济人接受', '已追回 100.00');
+  allSay([await read('former', `person/${FORMER}`)], '所查编号为曾用编号', `曾用参保人编号\n\n${FORMER}`, '另有 4,000.00 未使用即撤出',
+    '1 笔共济申请待本省落实', '前未落实则失效', '待共济人接受', '已追回 100.00');
   assert.match(gongji('query', 'relations', DAUGHTER), /已退回 +申请失效时间 +待落实的共济申请[^]* 4000\.00/);
 });
 

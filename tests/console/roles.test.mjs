@@ -268,6 +268,7 @@ test('a hospital lists its payments by day and state, saves them and a receipt, 
     assert.equal(await title(), `Payments of ${dayAt(SECOND)}`);
     const [head, ...rows] = (await saved(page, 'Save as csv')).trimEnd().split('\r\n');
     assert.match(head, /^\ufeff"Payment","Time"/);
+    assert.match(rows[0], /^"\d+-\d+\t",/);
     assert.deepEqual(rows.map(row => row.split(',').slice(5).join()),
       ['"B-18","31.50","0.00","31.50","0.00","0.00","Paid","0.00",""', '"B-19","80.00","0.00","0.00","80.00","0.00","Paid","0.00",""']);
     await page.getByLabel('Day').fill(dayAt(FIRST));

@@ -19,7 +19,7 @@ import { get, request } from '../server.js';
 /** @typedef {{transaction: Api.Transaction, forecast?: Api.Result, result?: Api.Result}} Step */
 /**
  * A relation or a payment, as it was when an item was forecast.
- * @typedef {Pick<Api.Relation, 'donor'|'beneficiary'|'kinship'|'unused'> & Pick<Api.Payment, 'institution'|'at'> & {unused_if_funded?: string}} Particulars
+ * @typedef {Pick<Api.Relation, 'donor'|'beneficiary'|'kinship'|'unused'> & Pick<Api.Payment, 'institution'|'at'> & {waiting?: string, unused_if_funded?: string}} Particulars
  */
 /** @typedef {'send'|'approve'|'reject'|'withdraw'} Action */
 /**
@@ -115,7 +115,7 @@ export const itemOf = id => get(`/desk/items/${encodeURIComponent(id)}`).then(wi
 /** @type {(item: Item) => Promise<Item>} An unsent item with the forecasts of this moment. */
 export const forecastAgain = ({ id, steps }) => request(`/desk/items/${id}/forecast`, {}, steps.length * FORECAST_MS);
 
-/** @type {(query: string) => Promise<Item[]>} Lists items: `list=inbox`, `list=mine` or `list=open&month=2026-10`. */
+/** @type {(query: string) => Promise<Item[]>} Lists items: `list=inbox`, `list=mine`, `list=person&id=ID` or `list=open&month=2026-10`. */
 export const itemsOf = async query => (await get(`/desk/items?${query}`)).items.map(withMasks);
 
 /** @typedef {{term?: string, clerk?: string, from?: number, until?: number, before?: string}} Filter Times are in seconds. */

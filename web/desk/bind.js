@@ -59,8 +59,11 @@ function work({ id, person }) {
     options: KINSHIPS.map(value => ({ value, label: t(`kin.${value}`) })) });
   // Without that area, the ledger would not even tell the office who is unknown, because it acts for neither party.
   const self = enrolment('self', !person), relative = enrolment('relative');
-  // What was said about one relative's insurance is not true of the next one.
+  // What was said about one relative's insurance is not true of the next one. After a reload, only the number is missing.
+  let isReplaced = false;
+  card.element.addEventListener('focusin', () => { isReplaced = !!card.element.querySelector('input')?.value; });
   card.element.addEventListener('input', () => {
+    if (!isReplaced) return;
     for (const input of relative.element.querySelectorAll('input')) Object.assign(input, input.type === 'radio' ? { checked: false } : { value: '' });
     relative.element.hidden = true;
   });

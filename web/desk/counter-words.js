@@ -102,11 +102,13 @@ function quota(fields, step, item) {
   const relation = relationOf(item, fields.relation), { facts, persons } = about(item, relation), amount = money(fields.amount);
   const [set] = eventsOf(step, 'quota_set'), [made] = eventsOf(step, 'application_made');
   const isApplication = !!made || !!item.application || item.state === 'applied';
-  // These two change with each payment, so only a preview has them.
-  const { unused, unused_if_funded: ifFunded } = step.forecast ? particularsOf(item, fields.relation) : {};
+  // These change with each payment, so only a preview has them.
+  const { unused, waiting = '0', unused_if_funded: ifFunded } = step.forecast ? particularsOf(item, fields.relation) : {};
   return {
     persons, back: partyPage(relation),
-    facts: [...facts, !!unused && amountRow(t('fact.unused.now'), unused), amountRow(t(isApplication ? 'fact.applied' : 'fact.added'), fields.amount),
+    facts: [...facts, !!unused && amountRow(t('fact.unused.now'), unused),
+      fen(waiting) > 0 && [t('fact.waiting'), h('b.warning', t('fact.yuan', { amount: money(waiting) }))],
+      amountRow(t(isApplication ? 'fact.applied' : 'fact.added'), fields.amount),
       !!ifFunded && amountRow(t('fact.unused.funded'), ifFunded),
       !!set && amountRow(t('fact.unused'), set.unused), !!set && amountRow(t('fact.available'), set.available)],
     will: [t(set ? 'will.quota' : 'will.offer', { amount }), !!fields.never && t('will.never'), t('will.final')],

@@ -48,7 +48,7 @@ export const en = {
     SAME_PERSON: "That is the person's own number. Type the relative's.", DATE_IN_FUTURE: 'The day cannot be after today.',
     NOT_PERMITTED: 'Your office may not do this. It is for the agency that insures the person concerned.',
     WALLET_INACTIVE: "The wallet of a person concerned is not open. That person, or that person's agency, opens it first.",
-    ID_IN_USE: 'That number is in use. Type the right one.', AREA_UNKNOWN: 'That area has not joined yet. Check the area.',
+    ID_IN_USE: 'That number is in use. Type the right one.', AREA_UNKNOWN: "The ledger has no pooling area with that code. Give the city's code, not a district's. If it is right, the area has not joined yet.",
     BALANCE_EXCEEDED: "The donor's account does not have that much.", QUOTA_EXCEEDED: 'That is more than the unused quota.',
   },
 
@@ -122,7 +122,8 @@ export const en = {
     person: 'Person', donor: 'Donor', beneficiary: 'Beneficiary', kinship: 'Kinship', 'kinship.is': "The beneficiary is the donor's {kin}",
     relation: 'Relation', yuan: '{amount} yuan', added: 'Added to the quota', applied: 'Applied for', unused: 'Unused quota afterwards',
     available: 'In the account afterwards', returned: 'Back to the donor', 'returned.later': 'Back to the donor later',
-    'unused.now': 'Unused quota now', 'unused.funded': 'Unused once the book agrees', recalled: 'To be taken back', premium: 'Amount',
+    'unused.now': 'Unused quota now', 'unused.funded': 'Unused once the book agrees', recalled: 'To be taken back',
+    waiting: 'Applied for already', premium: 'Amount',
     own: 'From the own account', aid: 'From the {donor}', cash: 'In cash', ended: 'Relations that end', former: 'Old number', new: 'New number',
     wrong: 'Wrong number', right: 'Right number', keeps: 'Keeps the money', returns: 'Returns',
   },

@@ -3,7 +3,7 @@ import { day, fen, money, short, t } from '../words.js';
 import { maskOf } from './card.js';
 import { amountRow, fileRow, personRow } from './counter-words.js';
 import { explainRecoveries } from './recovery-words.js';
-import { eventsOf, fieldsOf, particularsOf } from './steps.js';
+import { eventsOf, fieldsOf, particularsOf, refusalOf } from './steps.js';
 
 /** @typedef {import('./explain.js').Verb} Verb */
 
@@ -25,7 +25,7 @@ const aboutParty = name => ({
 const recover = {
   title: ({ steps }) => t(steps.length > 1 ? 'risk.recover' : 'verb.recover'),
   subject: ({ steps, recovered }) => [`${t('form.file')} ${fieldsOf(steps[0]).file}`,
-    steps.length > 1 ? t('measure.count', { count: steps.length }) : `${t('payment.payment')} ${fieldsOf(steps[0]).payment}`,
+    steps.length > 1 ? t('measure.count', { count: steps.filter(step => !step.result || !refusalOf(step)).length || steps.length }) : `${t('payment.payment')} ${fieldsOf(steps[0]).payment}`,
     recovered && t('fact.yuan', { amount: money(recovered) })].filter(Boolean).join(t('comma')),
   explain(item) {
     if (item.steps.length > 1) return explainRecoveries(item);

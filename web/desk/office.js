@@ -13,7 +13,7 @@ import { itemTable } from './lists.js';
 const ROWS = 50, DAY_SECONDS = 86_400;
 
 /** @type {(filter: Filter) => Promise<Element|false>} The newest items, with a button for more. False if there are none. */
-export async function itemList(filter) {
+async function itemList(filter) {
   const found = await searchItems(filter, ROWS), place = h('div.scroll', itemTable(found.items, true)), error = h('p.error', { role: 'alert' });
   async function readMore() {
     const { items, next } = await searchItems({ ...filter, before: found.next }, ROWS);

@@ -11,9 +11,9 @@ import { counterPage } from './counter.js';
 import { correctionTasks } from './corrections.js';
 import { titleOf } from './explain.js';
 import { mistakeOf } from './form.js';
+import { itemTable } from './lists.js';
 import { measureLink } from './measures.js';
 import { clerkName, officeName } from './names.js';
-import { itemList } from './office.js';
 import { premiumTask } from './premium.js';
 import { relationTasks } from './relations.js';
 import { fieldsOf } from './steps.js';
@@ -110,12 +110,12 @@ export async function deskPersonPage([id, name, chosen], frame) {
     return work.element;
   };
   const [page, waiting, items] = await Promise.all([personPage([id, name], frame, { ofPerson, ofRelation }),
-    worksAs('counter') ? itemsOf('list=inbox').catch(() => []) : [], itemList({ term: id }).catch(() => false)]);
+    worksAs('counter') ? itemsOf('list=inbox').catch(() => []) : [], itemsOf(`list=person&id=${id.toLowerCase()}`).catch(() => [])]);
   work.element.prepend(...waiting.filter(item => concerns(item, subject)).map(waitingNotice));
   served.person = subject.id;
   await work.offer(subject, name, chosen);
   if (!subject.person) return unknownPage(id, work.element);
-  if (items) page.querySelector('.records')?.append(section(t('item.record'), items));
+  if (items.length) page.querySelector('.records')?.append(section(t('item.record'), h('div.scroll', itemTable(items, true))));
   // Father and mother are told apart by the cards with which they were bound.
   for (const link of page.querySelectorAll('a[href^="#/person/"][title]')) link.append(` ${maskOf(String(link.getAttribute('title')))}`);
   if (me.office === 'national' || weServe(subject.person)) {

@@ -88,7 +88,7 @@ export function settingWork(verb, given) {
       const entry = limits && rows.find(row => row.entry.name === field)?.entry;
       if (!entry) return undefined;
       const [least, most] = limits.map(entry.inUnits);
-      return new Mistake(field, t('setting.limits', { label: entry.label, least, most }));
+      return new Mistake(field, t('setting.limits', { label: entry.label, least: Math.ceil(Number(least)), most }));
     },
     fields: [
       ...naming,

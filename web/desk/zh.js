@@ -40,7 +40,7 @@ export const zh = {
     SAME_PERSON: '这是参保人本人的证件号码，请填写亲属的证件号码。', DATE_IN_FUTURE: '日期不能晚于今天。',
     NOT_PERMITTED: '本单位无权办理此项业务，请到有关参保人的参保地经办机构办理。',
     WALLET_INACTIVE: '有关参保人的医保钱包未开通，请先由其参保地经办机构或本人开通。',
-    ID_IN_USE: '该号码正在使用，请填写正确的证件号码。', AREA_UNKNOWN: '该统筹区尚未接入，请核对参保地。',
+    ID_IN_USE: '该号码正在使用，请填写正确的证件号码。', AREA_UNKNOWN: '账本中没有该统筹区。请填写统筹区（通常为地级市）的代码，而非区县代码；代码无误的，该统筹区尚未接入。',
     BALANCE_EXCEEDED: '共济人的账户可用余额不足。', QUOTA_EXCEEDED: '超过未使用的额度。',
   },
 
@@ -104,7 +104,7 @@ export const zh = {
     person: '参保人', donor: '共济人', beneficiary: '被共济人', kinship: '亲属关系', 'kinship.is': '被共济人是共济人的{kin}',
     relation: '共济关系编号', yuan: '{amount} 元', added: '本次增加额度', applied: '申请额度', unused: '办理后未使用额度', available: '办理后账户可用余额',
     returned: '退回共济人', 'returned.later': '到期退回共济人',
-    'unused.now': '现有未使用额度', 'unused.funded': '落实后未使用额度', recalled: '申请收回', premium: '保费', own: '本人账户支付', aid: '{donor}共济支付',
+    'unused.now': '现有未使用额度', 'unused.funded': '落实后未使用额度', recalled: '申请收回', waiting: '此前已申请，尚待落实', premium: '保费', own: '本人账户支付', aid: '{donor}共济支付',
     cash: '现金支付', ended: '解除共济关系数', former: '原号码', new: '新号码', wrong: '错误号码', right: '正确号码',
     keeps: '保留资金的参保人', returns: '恢复的参保人',
   },

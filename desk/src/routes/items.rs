@@ -4,15 +4,18 @@ use super::guard::{Json, malformed_request};
 use crate::desk::Desk;
 use crate::draft::{Typed, check_note};
 use crate::error::{Error, Result, json_response};
-use crate::item::{Item, ItemId, State as ItemState};
+use crate::history;
+use crate::item::{Action, Item, ItemId, State as ItemState};
 use crate::staff::Clerk;
 use crate::workflow::Command;
 use axum::Extension;
 use axum::extract::{Path, RawQuery, State};
 use axum::response::Response;
+use i18n::tr;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::sync::Arc;
+use uuid::Uuid;
 
 /// The body of an action.
 #[derive(Deserialize)]
@@ -26,7 +29,18 @@ pub async fn draft(
     Extension(maker): Extension<Clerk>,
     Json(typed): Json<Typed>,
 ) -> Result<Response> {
-    Ok(json_response(&desk.workflow.draft(&maker, typed).await?.to_json(&maker)))
+    let item = desk.workflow.draft(&maker, typed).await?;
+    if item.needs_approval
+        && !desk.credentials().staff.values().any(|clerk| item.entitles(clerk, Action::Approve))
+    {
+        let text = || {
+            tr!(
+                "nobody else at this desk could approve this. Let a colleague prepare it, or ask for another approver"
+            )
+        };
+        return Err(Error::forbidden("NO_APPROVER", text));
+    }
+    Ok(json_response(&item.to_json(&maker)))
 }
 
 pub async fn show(
@@ -83,6 +97,14 @@ pub async fn list(
         (Some("mine"), _) => {
             let made = desk.workflow.with_answers(store.made_by(viewer.login.clone()).await?).await?;
             made.iter().map(|item| item.to_json(&viewer)).collect()
+        }
+        (Some("person"), _) => {
+            let person = parameter("id").filter(|id| Uuid::try_parse(id).is_ok());
+            let person = person.ok_or_else(|| malformed_request().at("id"))?;
+            let client = desk.client.on_behalf_of(&viewer.ledger_name());
+            let mut items = history::items_about(&client, store, person, None).await?;
+            items.retain(|item| item.is_visible_to(&viewer));
+            desk.workflow.with_answers(items).await?.iter().map(|item| item.to_json(&viewer)).collect()
         }
         (Some("open"), None) => return Err(malformed_request().at("month")),
         _ => return Err(malformed_request().at("list")),

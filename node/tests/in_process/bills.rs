@@ -1,7 +1,7 @@
 //! A platform asks what became of its bills and its requests.
 
 use crate::console::get_secure;
-use crate::family::{FATHER, HOSPITAL, ZHENGZHOU, bind, yuan};
+use crate::family::{DAUGHTER, FATHER, HOSPITAL, ZHENGZHOU, bind, yuan};
 use crate::feed::Fixture;
 use client::v1::query_client::QueryClient;
 use client::v1::{self as pb, transaction::Call};
@@ -40,7 +40,7 @@ async fn a_platform_finds_its_bills_with_their_payments_and_nobody_elses() {
     assert_eq!(summary(HOSPITAL, "S/3").await, "2 0.00 0.00 []");
     assert_eq!(summary("41", "S/1").await, r#"4 400.00 0.00 ["400.00"]"#);
     assert!(matches!(platform.bill("41", "S/2").await, Err(Error::Absent { .. })));
-    for stranger in ["gateway/32", "province/32", "agency/320500", &format!("platform:{FATHER}")] {
+    for stranger in ["gateway/32", "province/32", "agency/320500", &format!("platform:{DAUGHTER}")] {
         for issuer in [HOSPITAL, "41"] {
             let found = fixture.reader(stranger).bill(issuer, "S/1").await;
             assert!(matches!(found, Err(Error::Rejected { .. })), "{stranger}: {found:?}");

@@ -13522,8 +13522,8 @@ pub mod query_client {
         }
         /// Tells whether relatives may pay a patient's bill. The node answers from all that it knows to be
         /// committed, without the leader, and also while it is cut off. Most patients then need no dry run.
-        /// If `header.age_ms` is above 2000, ask another node. A node does not answer until it has caught up
-        /// with a leader since its start.
+        /// If `header.age_ms` is above 2000, another node may know more. A node does not answer until it has caught
+        /// up with a leader since its start.
         pub async fn check_donors(
             &mut self,
             request: impl tonic::IntoRequest<super::CheckDonorsRequest>,
@@ -14070,8 +14070,8 @@ pub mod query_server {
         }
         /// Tells whether relatives may pay a patient's bill. The node answers from all that it knows to be
         /// committed, without the leader, and also while it is cut off. Most patients then need no dry run.
-        /// If `header.age_ms` is above 2000, ask another node. A node does not answer until it has caught up
-        /// with a leader since its start.
+        /// If `header.age_ms` is above 2000, another node may know more. A node does not answer until it has caught
+        /// up with a leader since its start.
         async fn check_donors(
             &self,
             request: tonic::Request<super::CheckDonorsRequest>,

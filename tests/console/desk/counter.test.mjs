@@ -98,6 +98,11 @@ test("a quota waits for the province's book, and its slip then shows the book's 
   await suzhou.page.keyboard.insertText('￥２，０００．５');
   await finish(suzhou, /向本省账簿申请冻结 2,000\.50 元/, '待本省账簿落实');
   await suzhou.inspectBoth('slip-applied');
+  await as('wang.fang', async colleague => {
+    await colleague.visit(`person/${ids.daughter}/quota`);
+    await colleague.page.keyboard.type('200');
+    assert.match(await colleague.check(), /尚待落实\s+2,000\.50 元[^]*落实后未使用额度\s+2,200\.50 元/);
+  });
   await startBridge();
   await suzhou.sees('额度 2,000.50 元已落实');
   assert.equal(accounts.get(ids.daughter)?.frozen, 2000_50);

@@ -61,7 +61,14 @@ async function family(amount) {
   await suzhou.press('下一步');
   assert.match(await suzhou.answer(), /账本尚未登记该亲属/);
   await enrol(suzhou, 'relative', 'RESIDENT', '410100');
-  if (families === 1) await suzhou.inspect('bind-newcomers');
+  if (families === 2) {
+    await suzhou.inspect('bind-newcomers');
+    // A reload keeps all but the number.
+    await suzhou.page.reload();
+    await suzhou.sees('未查到该参保人');
+    await suzhou.page.locator('[name=card]').pressSequentially(cards[1]);
+    assert.equal(await suzhou.page.locator('[name=relative-area]').inputValue(), '410100');
+  }
   await finish(suzhou, /共济人将登记为江苏苏州[^]*被共济人将登记为河南郑州/, '共济关系已建立');
   await begin(suzhou, '设置额度');
   await suzhou.page.keyboard.type(amount);
@@ -237,6 +244,9 @@ test('a bill is one page, which says nothing about cash', async () => {
     await zhengzhou.visit(`payment/${address}`);
     assert.ok(whole.endsWith(await zhengzhou.text('.records')), address);
   }
+  await suzhou.visit(`payment/${replaced}`);
+  assert.match(await suzhou.text('.records'), new RegExp(`已由结算 ${payment} 取代`));
+  await suzhou.inspect('payment-replaced');
   bill(one, 'D', '=0');
   assert.match(await page(`${HOSPITAL}/D`, 'bill-never-paid'), /现无共济支付/);
 

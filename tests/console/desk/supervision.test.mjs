@@ -279,6 +279,13 @@ test('a form of a setting keeps only what was typed, and a refusal names the fie
   await maker.close();
 });
 
+test('the only approver is told that nobody could approve his own item', async () => {
+  const approver = await signIn('lin.tao');
+  const suspend = { party: { institution: 'P41010000002' }, reason: 'SUSPENSION_REASON_OTHER', file: 'JC-3' };
+  assert.equal((await post(approver, '/desk/items', { transactions: [{ suspend }] })).error.reason, 'NO_APPROVER');
+  await approver.close();
+});
+
 test('an expired sign-on asks the clerk to sign in', async () => {
   const clerk = await signIn('liu.yang');
   await clerk.visit(`person/${owner}/close`);

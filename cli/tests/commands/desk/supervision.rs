@@ -63,6 +63,27 @@ async fn without_a_setting_one_clerk_gives_5000_yuan_at_most() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn new_ids_of_both_parties_neither_reset_the_threshold_nor_hide_earlier_items() {
+    let ledger = Ledger::new().await;
+    let mut desk = ledger.desk_via("32", &ledger.address());
+    desk.edit("data_dir", "approve_gifts_above = '100.00'\ndata_dir");
+    desk.start().await;
+    let [li, wang] = ["li", "wang"].map(|login| desk.browser(login));
+    let first = li.carry_out(ledger.raise("60.00")).await;
+    let [hers, his] = [1, 2].map(|number| uuid::Uuid::from_u128(number).to_string());
+    let freed = li.prepare(json!({"free_id": {"id": DAUGHTER, "new_id": hers, "file": "YB-1"}})).await;
+    wang.finish("approve", &freed).await.in_state("done");
+    let cluster = &ledger.secured.cluster;
+    let replace = client::v1::ReplaceId { person: FATHER.into(), new_id: his, file: "YB-2".into() };
+    cluster.done(cluster.national().call(replace)).await;
+
+    let second = li.prepare(ledger.raise("40.01")).await;
+    assert_eq!(second["concern"]["sum"], "100.01");
+    let listed = li.list(&format!("person&id={hers}")).await;
+    assert_eq!(listed, [&second, &freed, &first].map(|item| item["id"].clone()));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn supervisors_find_the_work_of_their_office_and_nobody_else_lists_it() {
     let ledger = Ledger::new().await;
     let desk = ledger.desk("32").await;
