@@ -7,11 +7,14 @@ use crate::error::Result;
 use crate::versions::Setting;
 use client::trust::Office;
 use client::{Client, Outcome, Read};
+use futures::{StreamExt, TryStreamExt, stream};
 use proto::v1::event::Kind;
 use proto::v1::{self as pb};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
+/// The number of records or forecasts that one item asks for at a time.
+pub const PARALLEL_QUERIES: usize = 16;
 /// The most rows that a node puts into a page.
 const PAGE_ROWS: u32 = 1_000;
 
@@ -74,25 +77,29 @@ impl Record {
 pub async fn read(client: &Client, office: Office, records: &[Record]) -> Result<Vec<Value>> {
     let province = office.to_string();
     let lines = read_lines(client, &province, records).await?;
-    let mut basis = Vec::new();
-    for record in records {
-        let facts = match record {
-            Record::Person(id) => found(client.person(id).await)?.as_ref().map(person_facts),
-            Record::Relation(id) => found(client.relation(id).await)?.as_ref().map(relation_facts),
-            Record::Quota(id) => found(client.relation(id).await)?.as_ref().map(quota_facts),
-            Record::UnusedQuota(id) => found(client.relation(id).await)?.as_ref().map(unused_quota_facts),
-            Record::Offer(id) => {
-                found(client.offer(id).await)?.map(|offer| json!([offer.state, offer.amount]))
-            }
-            Record::Institution(code) => found(client.institution(code).await)?
-                .map(|found| json!({"area": found.area, "is_suspended": found.suspension.is_some()})),
-            Record::Payment(id) => found(client.payment(id).await)?.as_ref().map(payment_facts),
-            Record::Setting(setting) => Some(setting.read(client).await?.into()),
-            Record::Line(line, purpose) => lines.get(line).map(|line| line_facts(line, *purpose, &province)),
-        };
-        basis.push(facts.unwrap_or_default());
-    }
-    Ok(basis)
+    let reads = stream::iter(0..records.len()).map(|at| read_record(client, &records[at], &lines, &province));
+    reads.buffered(PARALLEL_QUERIES).try_collect().await
+}
+
+async fn read_record(
+    client: &Client,
+    record: &Record,
+    lines: &BTreeMap<Line, pb::ClearingLine>,
+    province: &str,
+) -> Result<Value> {
+    let facts = match record {
+        Record::Person(id) => found(client.person(id).await)?.as_ref().map(person_facts),
+        Record::Relation(id) => found(client.relation(id).await)?.as_ref().map(relation_facts),
+        Record::Quota(id) => found(client.relation(id).await)?.as_ref().map(quota_facts),
+        Record::UnusedQuota(id) => found(client.relation(id).await)?.as_ref().map(unused_quota_facts),
+        Record::Offer(id) => found(client.offer(id).await)?.map(|offer| json!([offer.state, offer.amount])),
+        Record::Institution(code) => found(client.institution(code).await)?
+            .map(|found| json!({"area": found.area, "is_suspended": found.suspension.is_some()})),
+        Record::Payment(id) => found(client.payment(id).await)?.as_ref().map(payment_facts),
+        Record::Setting(setting) => Some(setting.read(client).await?.into()),
+        Record::Line(line, purpose) => lines.get(line).map(|line| line_facts(line, *purpose, province)),
+    };
+    Ok(facts.unwrap_or_default())
 }
 
 /// The value of an answer. None for a record that is missing or hidden.

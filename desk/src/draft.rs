@@ -1,6 +1,6 @@
 //! Makes a draft of what a clerk has typed: checks the role and the fields, reads the basis, and forecasts.
 
-use crate::basis::{self, Record};
+use crate::basis::{self, PARALLEL_QUERIES, Record};
 use crate::error::{Error, Result};
 use crate::identity_number;
 use crate::item::{Item, State, Step};
@@ -23,8 +23,6 @@ use wire::json::JsonCodec;
 /// The most transactions of an item. A province with 22 areas then confirms and pays a whole month in six.
 const MAX_STEPS: usize = 5_000;
 const MAX_NOTE_CHARS: usize = 200;
-/// The number of forecasts that one draft asks for at a time.
-const PARALLEL_FORECASTS: usize = 16;
 
 /// The request for a new item.
 #[derive(Deserialize)]
@@ -219,7 +217,7 @@ fn carry_forward(maker: &Clerk, item: &mut Item) -> Result<()> {
 /// Replaces the forecasts of an item by those of this moment.
 pub async fn forecast_all(sender: &Client, item: &mut Item) -> Result<()> {
     let forecasts = stream::iter(0..item.steps.len()).map(|step| forecast(sender, &item.steps[step]));
-    let forecasts: Vec<Read<Outcome>> = forecasts.buffered(PARALLEL_FORECASTS).try_collect().await?;
+    let forecasts: Vec<Read<Outcome>> = forecasts.buffered(PARALLEL_QUERIES).try_collect().await?;
     item.drafted_at_index = forecasts.iter().map(|forecast| forecast.index).max();
     for (place, (step, Read { value: forecast, .. })) in item.steps.iter_mut().zip(forecasts).enumerate() {
         // The day of a death is forecast before the death is registered, so this refusal says nothing.

@@ -2,7 +2,7 @@
 //!
 //! They are read with the draft and kept with the item, so that a reprint equals the original.
 
-use crate::basis::found;
+use crate::basis::{PARALLEL_QUERIES, found};
 use crate::error::Result;
 use crate::item::{Item, Step};
 use client::Client;
@@ -10,9 +10,6 @@ use futures::{StreamExt, TryStreamExt, stream};
 use serde_json::{Value, json};
 use spreadsheet::yuan;
 use std::collections::{BTreeMap, BTreeSet};
-
-/// The number of records that one item asks for at a time.
-const PARALLEL_READS: usize = 16;
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 enum Record {
@@ -31,7 +28,7 @@ pub async fn read(client: &Client, item: &Item) -> Result<BTreeMap<String, Value
         records.extend(fields["payment"].as_str().map(|id| Record::Payment(id.into())));
     }
     let reads = stream::iter(records).map(|record| read_record(client, record, &item.steps[0]));
-    let read: Vec<_> = reads.buffered(PARALLEL_READS).try_collect().await?;
+    let read: Vec<_> = reads.buffered(PARALLEL_QUERIES).try_collect().await?;
     Ok(read.into_iter().flatten().collect())
 }
 
