@@ -14,8 +14,8 @@ use uuid::Uuid;
 
 /// The name of the file in the data directory.
 pub const FILE_NAME: &str = "items.redb";
-/// The format of the tables and their values.
-const FORMAT: u32 = 1;
+/// The format of the tables and their values. Format 1 lacks the state `Applied`, and has other search terms or none.
+const FORMAT: u32 = 2;
 /// The most items in a list.
 const MAX_LISTED_ITEMS: usize = 50;
 /// The number of transactions after which a list ends early.
@@ -35,10 +35,8 @@ const DRAFTS: TableDefinition<u128, ()> = TableDefinition::new("drafts");
 const OPEN: TableDefinition<u128, ()> = TableDefinition::new("open");
 /// The items that are no drafts, by the login of their maker.
 const BY_MAKER: TableDefinition<(&str, u128), ()> = TableDefinition::new("by_maker");
-/// The same, by their search terms. It is built at the first start with a file of 0.6.0 or before.
-const BY_TERM: TableDefinition<(&str, u128), ()> = TableDefinition::new("by_search_key");
-/// The table that it replaces, whose terms kept their full-width letters.
-const FORMER_BY_TERM: TableDefinition<(&str, u128), ()> = TableDefinition::new("by_term");
+/// The same, by their search terms. It is built again when the format is raised.
+const BY_TERM: TableDefinition<(&str, u128), ()> = TableDefinition::new("by_term");
 
 /// The items that were made in some time, and have a term if one is given.
 #[derive(Clone, Default)]
@@ -88,23 +86,24 @@ impl ItemFile {
         let transaction = self.database.begin_write()?;
         if let Some(owner) = transaction.open_table(OWNER)?.insert((), (FORMAT, office))? {
             let (format, owner) = owner.value();
-            if format != FORMAT {
+            if format > FORMAT {
                 return Err(i18n::tr!("a later version of the program has written it").into());
             }
             if owner != office {
                 return Err(i18n::tr!("it has the items of the office {owner}", owner).into());
+            }
+            if format < FORMAT {
+                transaction.delete_table(BY_TERM)?;
+                for entry in transaction.open_table(ITEMS)?.iter()? {
+                    add_to_lists(&transaction, &serde_json::from_slice(entry?.1.value())?)?;
+                }
             }
         }
         transaction.open_table(ITEMS)?;
         transaction.open_table(DRAFTS)?;
         transaction.open_table(OPEN)?;
         transaction.open_table(BY_MAKER)?;
-        transaction.delete_table(FORMER_BY_TERM)?;
-        if transaction.open_table(BY_TERM)?.first()?.is_none() {
-            for entry in transaction.open_table(ITEMS)?.iter()? {
-                add_to_lists(&transaction, &serde_json::from_slice(entry?.1.value())?)?;
-            }
-        }
+        transaction.open_table(BY_TERM)?;
         let changes = changes_in(&transaction)?;
         transaction.commit()?;
         Ok(changes)
@@ -120,11 +119,14 @@ impl ItemFile {
         let items = self.database.begin_read()?.open_table(ITEMS)?;
         let stored = items.get(id.as_u128())?;
         let mut item: Option<Item> = stored.map(|json| serde_json::from_slice(json.value())).transpose()?;
-        // Up to 0.6.0, an application was stored as done, whatever the book would answer.
-        let is_unanswered = |item: &&mut Item| {
-            item.state == State::Done && item.application.is_none() && item.application_id().is_some()
-        };
-        item.as_mut().filter(is_unanswered).into_iter().for_each(|item| item.state = State::Applied);
+        // Format 1 stores an application as done, whatever the book will answer.
+        if let Some(item) = &mut item
+            && item.state == State::Done
+            && item.application.is_none()
+            && item.application_id().is_some()
+        {
+            item.state = State::Applied;
+        }
         Ok(item)
     }
 
@@ -293,6 +295,36 @@ mod tests {
         file.put(&item).expect("stored");
         let read = file.get(item.id).expect("read").expect("an item");
         assert_eq!((read.state, read.application_id()), (State::Applied, Some("7-0".into())));
+    }
+
+    #[test]
+    fn an_earlier_format_is_raised_and_indexed_again_and_a_later_one_is_refused() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let open = || ItemFile::open(folder.path(), Office::Province(32));
+        // Gives the file a format, and an index that finds nothing. Returns the format that it had.
+        let mark = |file: ItemFile, format: u32| {
+            let transaction = file.database.begin_write().expect("a transaction");
+            transaction.delete_table(BY_TERM).expect("deleted");
+            transaction.open_table(BY_TERM).expect("a table").insert(("stale", 0), ()).expect("stored");
+            let office = Office::Province(32).to_string();
+            let mut owner = transaction.open_table(OWNER).expect("a table");
+            let former =
+                owner.insert((), (format, office.as_str())).expect("stored").expect("a row").value().0;
+            drop(owner);
+            transaction.commit().expect("committed");
+            former
+        };
+        let item = Item { state: State::Done, ..death(&clerk("li"), DAY) };
+        let file = open().expect("a file");
+        file.put(&item).expect("stored");
+        mark(file, 1);
+
+        let file = open().expect("a file");
+        let search = Search { term: item.search_terms().into_iter().next(), ..Search::default() };
+        assert!(search.term.is_some());
+        assert_eq!(file.search(&search, |_| true).expect("a page").items.len(), 1);
+        assert_ne!(mark(file, FORMAT + 1), 1, "a desk that reads format 1 would open the file");
+        assert!(open().is_err());
     }
 
     #[test]
