@@ -10,8 +10,8 @@ use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use tokio::io::AsyncReadExt;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio_util::io::ReaderStream;
 use uuid::Uuid;
 
 /// The most files that are written at once. Further ones wait, so that the counters keep their processor time.
@@ -99,11 +99,7 @@ impl Download {
             Some("csv") => "text/csv; charset=utf-8",
             _ => "application/zip",
         };
-        let chunks = futures::stream::try_unfold(tokio::fs::File::from_std(self.file), |mut file| async {
-            let mut chunk = Vec::with_capacity(CHUNK_BYTES);
-            let bytes = file.read_buf(&mut chunk).await?;
-            io::Result::Ok((bytes > 0).then_some((chunk, file)))
-        });
+        let chunks = ReaderStream::with_capacity(tokio::fs::File::from_std(self.file), CHUNK_BYTES);
         let headers = [
             (header::CONTENT_TYPE, media_type.to_owned()),
             (header::CONTENT_LENGTH, self.bytes.to_string()),
