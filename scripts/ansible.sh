@@ -15,7 +15,7 @@ cp -R packaging/ansible/. "$folder"
 cd "$folder"
 ansible-lint --offline --strict --profile production --nocolor .
 
-touch gongji_0.7.0_amd64.deb person.key H32050000001.secret {staff,platform,book}-ca.crt
+touch gongji_0.8.0_amd64.deb person.key H32050000001.secret {staff,platform,book}-ca.crt
 check() { sed "$1" inventory.example.yml >inventory.yml && ansible-playbook -i inventory.yml check.yml >said 2>&1; }
 { check '' && ansible-playbook -i inventory.national.yml check.yml >said 2>&1; } || { cat said; exit 1; }
 if check 's/10.0.32.2/10.0.32.1/; /gongji_join/d; s/gongji_province/gongji_provinse/; s/role = "counter"/role = counter/; s/^monitors/monitor/; s/: staff-ca/: staff/'; then

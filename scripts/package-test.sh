@@ -37,7 +37,7 @@ operate() {
   cd /srv
   export GONGJI_CERTS=/srv/operator
   step "install"
-  follow 'apt install ./gongji_0.7.0'
+  follow 'apt install ./gongji_0.8.0'
   systemd-analyze verify --man=no gongji.service gongji-bridge.service gongji-gateway.service gongji-desk.service
   sudo -u gongji-bridge gongji-bridge --version
 
@@ -91,7 +91,7 @@ operate() {
   before=$(pid)
   # needrestart restarts everything else that has changed.
   export NEEDRESTART_MODE=a
-  follow 'apt install ./gongji_0.8.0'
+  follow 'apt install ./gongji_0.9.0'
   [ "$(pid)" = "$before" ] || fail "the upgrade has restarted the node"
   follow 'systemctl restart gongji'
   is_new "$before" || fail "the node runs as before"
@@ -134,7 +134,7 @@ operate() {
   step "remove, and install again"
   apt remove gongji
   ! pgrep -u gongji,gongji-desk || fail "the node or the desk still runs"
-  follow 'apt install ./gongji_0.8.0'
+  follow 'apt install ./gongji_0.9.0'
   follow 'systemctl enable --now gongji'
   is_well || fail "$(cat status)"
 
@@ -144,7 +144,7 @@ operate() {
   [ -e /var/lib/gongji/1/VERSION ] && [ -e /etc/gongji/certs/node.key ] || fail "purging has deleted data or keys"
   [ -e /var/lib/gongji-desk/items.redb ] || fail "purging has deleted the desk's items"
   rm -r /var/lib/gongji /var/lib/gongji-desk /etc/gongji
-  follow 'apt install ./gongji_0.8.0'
+  follow 'apt install ./gongji_0.9.0'
   apt purge gongji
   [ -z "$(ours)$(getent passwd gongji gongji-bridge gongji-gateway gongji-desk)" ] || fail "purging has left $(ours)"
 }
@@ -154,15 +154,15 @@ root=$folder/root
 # Ends the container with everything in it.
 trap 'kill $(jobs -p) 2>/dev/null; wait; rm -rf "$folder"' EXIT
 step "build two versions of the package"
-for version in 0.8.0 0.7.0; do
+for version in 0.9.0 0.8.0; do
   scripts/package.sh $version ${GONGJI_TEST_BIN:+--program "$GONGJI_TEST_BIN"}
 done
 step "make a new system"
 codename=$(. /etc/os-release && echo "$VERSION_CODENAME")
 debootstrap --variant=minbase --include=systemd-sysv,sudo,procps,iproute2,needrestart "$codename" "$root" >"$folder/log" || fail "$(tail "$folder/log")"
-cp target/package/gongji_0.7.0_"$(dpkg --print-architecture)".deb "$root/srv"
+cp target/package/gongji_0.8.0_"$(dpkg --print-architecture)".deb "$root/srv"
 cat docs/{install,upgrade,cluster,operation,backup,desk}.md >"$root/srv/README.md"
-mv target/package/gongji_0.8.0_* "$root/srv"
+mv target/package/gongji_0.9.0_* "$root/srv"
 echo 'APT::Get::Assume-Yes "true"; Dpkg::Use-Pty "false"; quiet "2";' >"$root/etc/apt/apt.conf.d/yes"
 echo "127.0.0.1 $(hostname)" >>"$root/etc/hosts"
 # Without systemd on this machine, there is nothing to register the container with.

@@ -3,7 +3,7 @@
 # may grow, so tests/published/lists/grpc.txt watches those instead.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-release=e763fa55
+release=4aea93b0
 work=$PWD/target/semver
 PATH=$PATH:$work/bin
 # Optimising the tool takes much longer than it saves.

@@ -8,7 +8,7 @@
 # The programs of the release are built once, and stay in target/upgrade.
 set -eu
 cd "$(dirname "$0")/.."
-released=e763fa55 nodes=${1:-32}
+released=4aea93b0 nodes=${1:-32}
 GIT_CEILING_DIRECTORIES=$(dirname "$PWD")
 CARGO_TARGET_DIR=$(realpath -m "${CARGO_TARGET_DIR:-target}")
 export GIT_CEILING_DIRECTORIES CARGO_TARGET_DIR

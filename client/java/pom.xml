@@ -4,7 +4,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>gongji</groupId>
   <artifactId>gongji-client</artifactId>
-  <version>0.7.0</version>
+  <version>0.8.0</version>
   <name>Gongji client</name>
   <description>Pays with the Gongji ledger, reads it, and follows its feed.</description>
   <licenses>

@@ -4,7 +4,7 @@ all:
   vars:
     gongji_province: 32
     # A deb or an RPM package. A host can have its own.
-    gongji_package: gongji_0.7.0_amd64.deb
+    gongji_package: gongji_0.8.0_amd64.deb
     # Nodes of the national cluster, as its operator names them to you.
     gongji_join: ["10.0.11.1:7701"]
     gongji_found: false

@@ -2,7 +2,7 @@
 all:
   vars:
     gongji_province: 11
-    gongji_package: gongji_0.7.0_amd64.deb
+    gongji_package: gongji_0.8.0_amd64.deb
     # Once provinces have voters, replace this by gongji_join with their addresses and your own.
     gongji_found: true
     gongji_operator: operator

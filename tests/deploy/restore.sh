@@ -57,7 +57,7 @@ cat >41/inventory.yml <<END
 all:
   vars:
     gongji_province: 41
-    gongji_package: gongji_0.7.0_amd64.deb
+    gongji_package: gongji_0.8.0_amd64.deb
     ansible_python_interpreter: /opt/python3.7/bin/python3.7
 nodes:
   hosts: { host1: { ansible_host: 10.0.41.1, gongji_node: 41000001, gongji_voter: true } }

@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # Deploys the example inventories with the commands of the manual, in containers with systemd: run.sh [restore|upgrade]
 #   restore    three operators, from empty hosts to a payment. Then a voter dies, and then the cluster
-#   upgrade    an inventory of 0.6.0 goes to this version, with new certificates, while a hospital pays
+#   upgrade    an inventory of 0.7.0 goes to this version, with new certificates, while a hospital pays
 # Needs root, micromamba, and Debian's debootstrap, systemd-container and openssh-client. Without them, the exit code is 77.
-# GONGJI_TEST_BIN names a program that is built already. GONGJI_TEST_OLD names that of 0.6.0, unless scripts/upgrade.sh has built it.
+# GONGJI_TEST_BIN names a program that is built already. GONGJI_TEST_OLD names that of 0.7.0, unless scripts/upgrade.sh has built it.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-source=$PWD scenario=${1:-restore} release=e763fa55
+source=$PWD scenario=${1:-restore} release=4aea93b0
 image=$source/target/deploy/debian packages=$source/target/deploy
 
 if [ "${2:-}" != --inside ]; then
@@ -27,8 +27,8 @@ if [ "${2:-}" != --inside ]; then
     micromamba create --yes --quiet --prefix "$packages/ansible-2.14" --channel conda-forge python=3.9 pip
     "$packages/ansible-2.14/bin/pip" install --quiet ansible-core==2.14.18
   }
-  scripts/package.sh 0.7.0 ${GONGJI_TEST_BIN:+--program "$GONGJI_TEST_BIN"}
-  cp target/package/gongji_0.7.0_"$(dpkg --print-architecture)".deb "$packages/new.deb"
+  scripts/package.sh 0.8.0 ${GONGJI_TEST_BIN:+--program "$GONGJI_TEST_BIN"}
+  cp target/package/gongji_0.8.0_"$(dpkg --print-architecture)".deb "$packages/new.deb"
   if [ "$scenario" = upgrade ] && [ ! -e "$packages/$release.deb" ]; then
     rm -rf "$packages/old"
     git clone --quiet --shared --no-checkout . "$packages/old"
@@ -136,7 +136,7 @@ cd "$folder"
 trap finish EXIT
 # The operator's machine has the package, too.
 dpkg-deb --extract "$packages/new.deb" installed
-for office in 11 32 41; do mkdir $office && ln -s "$packages/new.deb" $office/gongji_0.7.0_amd64.deb; done
+for office in 11 32 41; do mkdir $office && ln -s "$packages/new.deb" $office/gongji_0.8.0_amd64.deb; done
 export PLAYBOOKS=$PWD/installed/usr/share/doc/gongji/packaging/ansible PATH=$PWD/installed/usr/bin:$source/target/ansible/bin:$PATH
 export LC_ALL=C.UTF-8
 export ANSIBLE_SSH_COMMON_ARGS="-o UserKnownHostsFile=$PWD/known-hosts"

@@ -9,7 +9,7 @@ open_scheme() {
   local from
   from=$(date -d '+15 seconds' --iso-8601=seconds)
   old scheme areas --province 32 | old submit
-  old scheme policy 2026-10 --from 2099-01-01 | sed "s/2099[^\"]*/$from/" | old submit
+  old scheme key person.key
   for area in 320100 320500; do old send set-area-open --caller national --area $area --from "$from"; done
   old send set-account-keeping --caller province:32 --province 32 --outside --effective "$from"
   old send register-institution --caller province:32 --institution H32050000001 --kind hospital --area 320500 --wallet-open
@@ -24,7 +24,7 @@ open_scheme() {
 step "deploy the last release"
 for host in 32.{1..4}; do boot "$host" "$image"; done
 dpkg-deb --extract "$packages/$release.deb" released
-ln -s "$packages/$release.deb" 32/gongji_0.6.0_amd64.deb
+ln -s "$packages/$release.deb" 32/gongji_0.7.0_amd64.deb
 prepare 32.3
 client everybody national province/32 platform operator
 export GONGJI_ADDR=10.0.32.1:7701,10.0.32.2:7701,10.0.32.3:7701 GONGJI_CERTS=$PWD/everybody
@@ -34,13 +34,16 @@ sed -i '/gongji_join/d; s/gongji_found: false/gongji_found: true/; s/{ host2: {}
   /gongji_node: 32000001/a\    host2: { ansible_host: 10.0.32.2, gongji_node: 32000002 }\n    host3: { ansible_host: 10.0.32.3, gongji_node: 32000003 }
   /^gateways:/i backups: { hosts: { host4: { ansible_host: 10.0.32.4 } } }' 32/inventory.yml
 certify 32
+for host in 32.1 32.2; do self_signed $host host$host/etc/gongji/gateway/tls/server; done
+cat host32.?/etc/gongji/gateway/tls/server.crt >gateways.crt
+self_signed 32.2 host32.2/etc/gongji/bridge/tls/client
 play 32 deploy
 PLAYBOOKS=${PLAYBOOKS/released/installed}
 open_scheme >/dev/null
 before=$(settings)
 pay 40000 &
 hospital=$!
-sed -i 's/gongji_0.6.0/gongji_0.7.0/' 32/inventory.yml
+sed -i 's/gongji_0.7.0/gongji_0.8.0/' 32/inventory.yml
 
 step "no upgrade while a voter is down"
 on 32.3 systemctl stop gongji
@@ -50,7 +53,7 @@ on 32.3 systemctl start gongji
 step "upgrade the nodes alone, and finalize"
 sed -i.whole '/^gateways:/,$d' 32/inventory.yml
 play 32 upgrade
-gongji upgrade finalize --person-key person.key
+gongji upgrade finalize
 for host in 32.{1..3}; do runs_old_program "$host" || fail "host $host has no old program to try"; done
 old send set-quota --caller "person:$DAUGHTER" --relation "$RELATION" --amount 1000
 gongji send revise-bill --caller institution:H32050000001 --bill B1 --revision 1 --beneficiary "$FATHER" --amount 0.10
@@ -73,10 +76,6 @@ step "upgrade the rest"
 pay 40000 &
 hospital=$!
 mv 32/inventory.yml.whole 32/inventory.yml
-refused 32 upgrade 'plain = true'
-sed -i '/upstream = /a\      plain = true' 32/inventory.yml
-refused 32 upgrade 'nobody can approve'
-sed -i '/role = "counter"/a\      [staff."zhao.lei"]\n      office = "32"\n      role = "approver"' 32/inventory.yml
 play 32 upgrade
 for host in 32.{1..3}; do ! runs_old_program "$host" || fail "host $host runs an old program"; done
 [ "$(settings)" = "$before" ] || fail "the settings have changed"

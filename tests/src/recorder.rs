@@ -36,7 +36,7 @@ impl Fixture {
         let families = FAMILIES;
         let plan = Plan { areas, families, credit: 5_000_000, quota: 200_000, account_ratio: 0.5, seed };
 
-        // This is refused for a province that has chosen before, and by the rules of 0.6.0. The ledger then keeps its accounts.
+        // This is refused for a province that has chosen before. The ledger then keeps its accounts.
         let choices = AREAS[1..].iter().map(|area| hold_externally(&area[..2])).collect();
         let outcomes = setup::submit(client, Some(history), choices, &[Reason::EffectiveInPast]).await?;
         let chosen =
