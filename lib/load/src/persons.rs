@@ -102,7 +102,7 @@ impl LoadRow for PersonRow {
     async fn prepare(agency: &mut Agency, _rows: u64) -> Result<(), CliError> {
         if agency.has_level(ledger::level::EXPORT_REPORTS) {
             // The ledger refuses a report that is older than the last one.
-            let report = v1::ReportExport { written_at: Some(UNIX_EPOCH.into()), digest: None };
+            let report = v1::ReportExport { written_at: Some(UNIX_EPOCH.into()), ..Default::default() };
             let outcome = agency.forecast(Call::ReportExport(report)).await?;
             agency.has_exports =
                 matches!(outcome, Outcome::Refused(refused) if refused.reason == Reason::EffectiveInPast);

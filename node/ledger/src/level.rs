@@ -24,7 +24,7 @@ pub const BEFORE_GENESIS: u16 = 0;
 pub const GENESIS: u16 = 1;
 
 /// The highest level that this program knows. The first change of a rule after a release raises it.
-pub const LATEST: u16 = 9;
+pub const LATEST: u16 = 10;
 
 // Level 2.
 
@@ -322,3 +322,8 @@ pub const NEW_JOB_IS_A_MOVE: u16 = 9;
 
 /// The keeper of an account stops the account, and not its owner (rule `suspension-account`).
 pub const KEEPER_STOPS_ACCOUNT: u16 = 9;
+
+// Level 10.
+
+/// The ledger notes the exports of every table, and those that have failed (rule `person-export`).
+pub const EXPORT_TABLES: u16 = 10;

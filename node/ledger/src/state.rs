@@ -39,6 +39,7 @@ mod by_party;
 mod case;
 mod clearing;
 mod entry;
+mod exports;
 mod id_history;
 mod indexes;
 mod keys;
@@ -74,6 +75,7 @@ pub(crate) use clearing::min_of;
 pub use clearing::{
     ClearingRecord, ObligationRecord, PeriodRecord, PrepaymentRecord, Recall, Scope, TallyRecord, Use,
 };
+pub use exports::ExportRecord;
 pub use id_history::{IdHistory, LostId, Separation};
 pub(crate) use indexes::IndexedRanges;
 pub use life::{Death, Life};
@@ -263,7 +265,7 @@ pub struct State {
     pub restrictions: Map<(), RestrictionsRecord>,
     /// The highest revision of each bill that has any.
     pub revisions: Table<(Issuer, Reference), RevisionRecord>,
-    /// The time of the last export of each province or area that has loaded one.
+    /// The time of the last export of persons that each province or area has reported below rule level 10.
     pub exports: Map<crate::command::Caller, Stamp>,
     /// The files that offices have loaded, each with the time of the newest export at that moment.
     pub export_files: Map<(crate::command::Caller, FileDigest), Stamp>,
@@ -275,6 +277,8 @@ pub struct State {
     pub lost_bills: EvictableMap<(Institution, Reference), Stamp>,
     /// The payments of a premium that stand beside the one in `premiums` (rule `premium-bill`).
     pub further_premiums: EvictableMap<(PersonNo, Premium, u16), Vec<PaymentNo>>,
+    /// What each province or area has reported about each table. [`State::export`] reads it.
+    pub export_reports: Map<(crate::command::Caller, crate::command::ExportTable), ExportRecord>,
 
     // Indexes, which can be rebuilt from the records. Each has a line in `schema::INDEX_SPECS`.
     /// Pairs of payer and payee that owe each other something in a month.

@@ -1,6 +1,7 @@
 //! The offices whose exports are watched (rule `person-export`).
 
 use crate::stage::Stage;
+use ledger::command::ExportTable;
 use ledger::query::exports::last_exports;
 use ledger::stamp::DAY_MS;
 
@@ -30,4 +31,27 @@ fn an_outdated_export_is_refused_and_an_older_one_keeps_the_time() {
         assert_eq!(answer.contains("refused EffectiveInPast"), is_outdated, "{answer}");
         assert_eq!(last_exports(&stage.state), newest);
     }
+}
+
+#[test]
+fn a_failure_stands_until_the_next_success() {
+    let mut stage = Stage::new();
+    stage.run(&["world", "activate-rules level=10"]).expect("valid");
+    let jiangsu = ledger::Caller::Province(ledger::Province::new(32).expect("a province"));
+    // The ages in days of the export, the success and the failure.
+    for (fields, expected) in [
+        ("written-at=now failed=yes", [None, None, Some(0)]),
+        ("written-at=-1d", [Some(1), Some(0), None]),
+        ("written-at=now failed=yes", [Some(2), Some(1), Some(0)]),
+        // This one is refused.
+        ("written-at=-9d", [Some(3), Some(2), Some(1)]),
+        ("written-at=now", [Some(0), Some(0), None]),
+    ] {
+        stage.run(&["wait 1d", &format!("report-export table=book {fields} by=32")]).expect("valid");
+        let record = stage.state.export(jiangsu, ExportTable::Book);
+        let times = [record.written_at, record.succeeded_at, record.failed_at];
+        let ages = times.map(|time| Some((stage.state.time().0 - time?.0) / DAY_MS));
+        assert_eq!(ages, expected, "{fields}");
+    }
+    assert_eq!(stage.state.export(jiangsu, ExportTable::Persons), ledger::state::ExportRecord::default());
 }

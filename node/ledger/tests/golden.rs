@@ -194,6 +194,8 @@ fn book_fields(state: &State) -> Vec<(String, Vec<u8>)> {
     let reclaimable = Some(Box::new(fen(3).into()));
     let replaced = Some(ledger::state::Recoveries { sum: fen(1), ceiling: fen(2) });
     let direct_sweep = Some(DirectSweep::Examined(1_000));
+    let export =
+        ReportExport { written_at: AT, digest: Some(ledger::id::FileDigest(1)), table: None, failed: None };
     vec![
         ("person.uncovered".into(), with(Life { uncovered: Some(RELATION.0), ..Life::default() })),
         ("person.provisional".into(), with(Life { provisional: Some(RELATION.0), ..Life::default() })),
@@ -216,6 +218,7 @@ fn book_fields(state: &State) -> Vec<(String, Vec<u8>)> {
             encode(&ledger::state::RevisionRecord { replaced, ..Default::default() }),
         ),
         ("institution.caught_up".into(), encode(&institution)),
+        ("ReportExport.digest".into(), encode(&Call::from(export))),
     ]
 }
 

@@ -165,7 +165,7 @@ async fn metrics_are_published_and_those_in_alerts_and_dashboard_exist() {
     let jiangsu = nation.client(&node, &["province/32"]).acting_as(Caller::province("32"));
     let written_at = Some(std::time::UNIX_EPOCH.into());
     jiangsu
-        .call(proto::v1::ReportExport { written_at, digest: None })
+        .call(proto::v1::ReportExport { written_at, ..Default::default() })
         .send()
         .await
         .expect("answered")

@@ -15,8 +15,8 @@ use super::invoice::HasInvoice;
 use super::text;
 use super::{BadField, required};
 use ledger::command::{
-    Credential, CredentialKind, CreditKind, DirectLimits, Enrolment, Expiry, InsuranceStatus, Party, Spend,
-    Tariff,
+    Credential, CredentialKind, CreditKind, DirectLimits, Enrolment, Expiry, ExportTable, InsuranceStatus,
+    Party, Spend, Tariff,
 };
 use ledger::id::KeyFingerprint;
 use ledger::rules::*;
@@ -217,6 +217,30 @@ impl Write<pb::FundQuota> for FundQuota {
                 Expiry::At(moment) => Some(fund_quota::Expiry::ExpiresAt(moment.write())),
             },
             imported: self.imported,
+        }
+    }
+}
+
+impl Read<pb::ReportExport> for ReportExport {
+    fn read(message: &pb::ReportExport) -> Result<ReportExport, BadField> {
+        let table = (message.table != 0).then(|| read_field("table", &message.table)).transpose()?;
+        // The defaults stay out of the log, so that they need no later rule level.
+        Ok(ReportExport {
+            written_at: read_field("written_at", &message.written_at)?,
+            digest: read_field("digest", &message.digest)?,
+            table: table.filter(|table| *table != ExportTable::Persons),
+            failed: message.failed.then_some(true),
+        })
+    }
+}
+
+impl Write<pb::ReportExport> for ReportExport {
+    fn write(&self) -> pb::ReportExport {
+        pb::ReportExport {
+            written_at: self.written_at.write(),
+            digest: self.digest.write(),
+            table: self.table.map_or(0, |table| table.write()),
+            failed: self.failed == Some(true),
         }
     }
 }

@@ -2,8 +2,9 @@
 
 use super::BadField;
 use ledger::command::{
-    CancellationStep, CredentialKind, CreditKind, DebitReason, DeclineReason, DisputeReason, InstitutionKind,
-    Insurance, InsuranceStatus, Kinship, KinshipScope, PayoutReason, Premium, SuspensionReason, Termination,
+    CancellationStep, CredentialKind, CreditKind, DebitReason, DeclineReason, DisputeReason, ExportTable,
+    InstitutionKind, Insurance, InsuranceStatus, Kinship, KinshipScope, PayoutReason, Premium,
+    SuspensionReason, Termination,
 };
 use ledger::decision::{CaseStep, Original, ReleaseCause, UnknownParty};
 use ledger::state::{CaseState, OfferState, Use};
@@ -67,6 +68,7 @@ enum_conversions! {
     read_dispute_reason, write_dispute_reason: DisputeReason { SumDiffers, SettlementUnknown, CountedTwice, Other }
     read_credit_kind, write_credit_kind: CreditKind { Contribution, OpeningBalance, Interest, Correction }
     read_debit_reason, write_debit_reason: DebitReason { Correction, SpentAtHome, Returned }
+    read_export_table, write_export_table: ExportTable { Persons, Institutions, Book, Enrolments, Bindings, Balances }
     read_decline_reason, write_decline_reason: DeclineReason { BalanceExceeded, BelowFloor, AccountUnknown, AccountBlocked, Other }
 }
 

@@ -10,7 +10,7 @@ use prost_reflect::{DescriptorPool, MessageDescriptor};
 const ENROL_AND_PROPOSE: &str = "EnrolAndPropose";
 
 /// The verbs whose messages have another form than in the ledger. `node/wire/src/calls.rs` converts them.
-const BY_HAND: [&str; 14] = [
+const BY_HAND: [&str; 15] = [
     "ProposeRelation",
     ENROL_AND_PROPOSE,
     "BookCredit",
@@ -25,6 +25,7 @@ const BY_HAND: [&str; 14] = [
     "AuthoriseSpend",
     "PayPremium",
     "ReviseBill",
+    "ReportExport",
 ];
 
 /// The messages of a oneof.

@@ -3506,8 +3506,8 @@ impl ::prost::Name for ReviseBill {
         "/gongji.v1.ReviseBill".into()
     }
 }
-/// Notes that a province or an area has brought its persons up to date, so that the nodes can tell when the next export is
-/// late. `gongji load persons --update` sends it. It has no event. Needs rule level 8.
+/// Notes that a province or an area has loaded or compared an export, or has failed to. The nodes can then tell when the next
+/// one is late, and refuse an older one. `gongji load` sends it. It has no event. Needs rule level 8.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ReportExport {
     /// The time at which the export was written.
@@ -3517,6 +3517,12 @@ pub struct ReportExport {
     /// on the same day, or before a newer export. Needs rule level 9.
     #[prost(string, optional, tag = "2")]
     pub digest: ::core::option::Option<::prost::alloc::string::String>,
+    /// The table. The default is the daily export of persons. Any other one needs rule level 10.
+    #[prost(enumeration = "ExportTable", tag = "3")]
+    pub table: i32,
+    /// True if the load or the comparison has failed. Only that is noted then, until the next success. Needs rule level 10.
+    #[prost(bool, tag = "4")]
+    pub failed: bool,
 }
 impl ::prost::Name for ReportExport {
     const NAME: &'static str = "ReportExport";
@@ -4225,6 +4231,55 @@ impl CancellationStep {
             "CANCELLATION_STEP_CONFIRMED" => Some(Self::Confirmed),
             "CANCELLATION_STEP_WITHDRAWN" => Some(Self::Withdrawn),
             "CANCELLATION_STEP_REVERSED" => Some(Self::Reversed),
+            _ => None,
+        }
+    }
+}
+/// The table that an office has exported.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum ExportTable {
+    /// Not specified, which stands for the daily export of persons.
+    Unspecified = 0,
+    /// The daily export of persons.
+    Persons = 1,
+    /// The daily export of institutions.
+    Institutions = 2,
+    /// The book, which is compared with the ledger every day.
+    Book = 3,
+    /// A first load of persons.
+    Enrolments = 4,
+    /// Existing bindings.
+    Bindings = 5,
+    /// Opening balances.
+    Balances = 6,
+}
+impl ExportTable {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Unspecified => "EXPORT_TABLE_UNSPECIFIED",
+            Self::Persons => "EXPORT_TABLE_PERSONS",
+            Self::Institutions => "EXPORT_TABLE_INSTITUTIONS",
+            Self::Book => "EXPORT_TABLE_BOOK",
+            Self::Enrolments => "EXPORT_TABLE_ENROLMENTS",
+            Self::Bindings => "EXPORT_TABLE_BINDINGS",
+            Self::Balances => "EXPORT_TABLE_BALANCES",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "EXPORT_TABLE_UNSPECIFIED" => Some(Self::Unspecified),
+            "EXPORT_TABLE_PERSONS" => Some(Self::Persons),
+            "EXPORT_TABLE_INSTITUTIONS" => Some(Self::Institutions),
+            "EXPORT_TABLE_BOOK" => Some(Self::Book),
+            "EXPORT_TABLE_ENROLMENTS" => Some(Self::Enrolments),
+            "EXPORT_TABLE_BINDINGS" => Some(Self::Bindings),
+            "EXPORT_TABLE_BALANCES" => Some(Self::Balances),
             _ => None,
         }
     }

@@ -30,6 +30,10 @@ pub fn fill(transaction: &mut pb::Transaction) {
             verb.use_own_account.get_or_insert(true);
         }
         Some(Call::BookCredit(verb)) if verb.kind == 0 => verb.set_kind(pb::CreditKind::Contribution),
+        // The default stays out, so that the bytes are those of every rule level.
+        Some(Call::ReportExport(verb)) if verb.table() == pb::ExportTable::Persons => {
+            verb.set_table(pb::ExportTable::Unspecified);
+        }
         Some(Call::SetDirectLimits(verb)) => {
             verb.limits.get_or_insert_default();
         }

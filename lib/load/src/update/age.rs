@@ -97,7 +97,7 @@ impl Update<'_> {
         let spread = if self.book.rows()?.has(exported::COLUMN) { Duration::ZERO } else { PARTS_SPREAD };
         let earlier = self.written_at() + spread - Duration::from_millis(MAX_EXPORT_AGE_MS);
         let written_at = Some(earlier.max(SystemTime::UNIX_EPOCH).into());
-        let report = Call::ReportExport(v1::ReportExport { written_at, digest: None });
+        let report = Call::ReportExport(v1::ReportExport { written_at, ..Default::default() });
         Ok(self.refusal_of(report).await? == Some(Reason::EffectiveInPast))
     }
 
@@ -117,6 +117,10 @@ impl Update<'_> {
         let has_digest = self.agency.has_level(level::EXPORT_DIGESTS) && self.checked.count > 0;
         let digest =
             if has_digest { Some(self.book.hash()?.to_hex()[..DIGEST_DIGITS].to_owned()) } else { None };
-        Ok(Call::ReportExport(v1::ReportExport { written_at: Some(self.written_at().into()), digest }))
+        Ok(Call::ReportExport(v1::ReportExport {
+            written_at: Some(self.written_at().into()),
+            digest,
+            ..Default::default()
+        }))
     }
 }

@@ -1,6 +1,6 @@
 //! How current the offices keep their persons (rule `person-export`).
 
-use crate::command::Caller;
+use crate::command::{Caller, ExportTable};
 use crate::stamp::Stamp;
 use crate::state::State;
 use alloc::vec::Vec;
@@ -10,7 +10,7 @@ use alloc::vec::Vec;
 /// A province's export stands for all its areas, and a pool's for those that were merged into it. A province has the time of
 /// its newest export, by whichever office. One with its own book that has none is waited for since its changeover.
 pub fn last_exports(state: &State) -> Vec<(Caller, Stamp)> {
-    let last = |office| state.exports.get(office).copied();
+    let last = |office| state.export(office, ExportTable::Persons).written_at;
     let mut offices = Vec::new();
     for (province, record) in state.provinces.iter() {
         let whole = last(Caller::Province(*province));

@@ -1,13 +1,13 @@
-//! An office says that it has loaded its daily export.
+//! An office says that it has loaded or compared an export, or has failed to.
 
 use super::{RuleResult, Verb, ensure, is_agency};
-use crate::command::Caller;
+use crate::command::{Caller, ExportTable};
 use crate::decision::{Events, Refusal};
 use crate::id::FileDigest;
 use crate::level;
 use crate::limits::MAX_EXPORT_AGE_MS;
 use crate::stamp::Stamp;
-use crate::state::State;
+use crate::state::{ExportRecord, State};
 use serde::{Deserialize, Serialize};
 
 /// Notes the time of an export, so that every node can tell when the next one is late, and a loader that its file is
@@ -19,6 +19,12 @@ pub struct ReportExport {
     /// The digest of the file, by which a copy with a new time is recognised.
     #[serde(with = "crate::codec::later")]
     pub digest: Option<FileDigest>,
+    /// The table. None stands for the daily export of persons.
+    #[serde(with = "crate::codec::later")]
+    pub table: Option<ExportTable>,
+    /// True if the load or the comparison has failed. Then nothing else is noted.
+    #[serde(with = "crate::codec::later")]
+    pub failed: Option<bool>,
 }
 
 impl Verb for ReportExport {
@@ -27,7 +33,13 @@ impl Verb for ReportExport {
     }
 
     fn level(&self) -> u16 {
-        if self.digest.is_some() { level::EXPORT_DIGESTS } else { level::EXPORT_REPORTS }
+        if self.table.is_some() || self.failed.is_some() {
+            level::EXPORT_TABLES
+        } else if self.digest.is_some() {
+            level::EXPORT_DIGESTS
+        } else {
+            level::EXPORT_REPORTS
+        }
     }
 
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
@@ -36,26 +48,31 @@ impl Verb for ReportExport {
             Caller::Province(code) => ensure(state.provinces.get(code).is_some(), Refusal::ProvinceUnknown)?,
             _ => {}
         }
+        let table = self.table.unwrap_or(ExportTable::Persons);
+        if self.failed == Some(true) {
+            let record = ExportRecord { failed_at: Some(state.now), ..state.export(*caller, table) };
+            state.export_reports.set((*caller, table), record);
+            return Ok(Events::new());
+        }
         // Ledger time may have been set back since.
-        let last = |office| state.exports.get(office).map(|last| state.now.min(*last));
+        let last = |office| state.export(office, table).written_at.map(|last| state.now.min(last));
         let own = last(*caller);
         let newest = match *caller {
             Caller::Agency(area) => own.max(last(Caller::Province(area.province()))),
             _ => own,
         };
         ensure(Some(self.written_at.plus_ms(MAX_EXPORT_AGE_MS)) >= newest, Refusal::EffectiveInPast)?;
-        let known = self.digest.and_then(|digest| state.export_files.get((*caller, digest)));
+        let file = self.digest.map(|digest| (*caller, table.file_key(digest)));
+        let known = file.and_then(|file| state.export_files.get(file));
         // An export with the same bytes is a new one only on a later day, and only if no other has come between the two.
         let is_new = |known: &Stamp| Some(*known) >= newest && self.written_at.day() > known.day();
         ensure(known.is_none_or(is_new), Refusal::ExportReplaced)?;
 
         // From here on the report must succeed.
         let written_at = self.written_at.min(state.now);
-        state.exports.set(*caller, own.map_or(written_at, |own| own.max(written_at)));
-        if let Some(digest) = self.digest {
-            state
-                .export_files
-                .set((*caller, digest), newest.map_or(written_at, |newest| newest.max(written_at)));
+        state.note_export(*caller, table, own.map_or(written_at, |own| own.max(written_at)));
+        if let Some(file) = file {
+            state.export_files.set(file, newest.map_or(written_at, |newest| newest.max(written_at)));
         }
         Ok(Events::new())
     }

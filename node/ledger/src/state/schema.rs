@@ -69,6 +69,7 @@ pub(super) static TABLE_SPECS: &[TableSpec] = &[
     table(50, level::PERSON_KEYS, &Field(|s| &s.person_keys, |s| &mut s.person_keys)),
     table(51, level::CATCH_UP, &Field(|s| &s.lost_bills, |s| &mut s.lost_bills)),
     table(52, level::TARIFFS_BIND, &Field(|s| &s.further_premiums, |s| &mut s.further_premiums)),
+    table(53, level::EXPORT_TABLES, &Field(|s| &s.export_reports, |s| &mut s.export_reports)),
 ];
 
 // The numbers of the tables whose records are in indexes.

@@ -2,8 +2,8 @@
 
 pub use super::insurance::{
     CancellationStep, Credential, CredentialKind, CreditKind, DebitReason, DeclineReason, DirectLimits,
-    DisputeReason, Enrolment, Expiry, InstitutionKind, Insurance, InsuranceStatus, Invoice, Kinship,
-    KinshipScope, Party, PayoutReason, Premium, Spend, SuspensionReason, Tariff, Termination,
+    DisputeReason, Enrolment, Expiry, ExportTable, InstitutionKind, Insurance, InsuranceStatus, Invoice,
+    Kinship, KinshipScope, Party, PayoutReason, Premium, Spend, SuspensionReason, Tariff, Termination,
 };
 pub use super::parameters::{AreaTerms, FundLevel, Keeping, Policy, ProvinceTerms};
 

@@ -139,6 +139,24 @@ pub enum DebitReason {
     Returned = 3,
 }
 
+/// A table that an office exports (rule `person-export`).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[repr(u8)]
+pub enum ExportTable {
+    /// The daily export of persons.
+    Persons = 0,
+    /// The daily export of institutions.
+    Institutions = 1,
+    /// The book, which is compared with the ledger every day.
+    Book = 2,
+    /// A first load of persons.
+    Enrolments = 3,
+    /// Existing bindings.
+    Bindings = 4,
+    /// Opening balances.
+    Balances = 5,
+}
+
 /// The reason for which a province declines an application (rule `outside-application`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[repr(u8)]

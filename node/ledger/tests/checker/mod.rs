@@ -295,7 +295,7 @@ pub fn play_world_of_refunds(seed: u64, length: usize, report: &mut Coverage) ->
     }
 }
 
-/// Plays a world at level 8 or 9, and demands the laws of money of that level. Every other world has frequent refunds.
+/// Plays a world at level 8, or from level 9 on, and demands the laws of money of that level. Every other world has frequent refunds.
 pub fn play_world_of_money(seed: u64, level: u16, report: &mut Coverage) -> Result<MoneyLaws, String> {
     let mut rng = if seed.is_multiple_of(2) { frequent_refunds(seed) } else { Rng::new(seed) };
     let policy = rng.next_start().policy & 0x1f | if level == 8 { 0xc3 } else { 0xe3 };
@@ -304,7 +304,7 @@ pub fn play_world_of_money(seed: u64, level: u16, report: &mut Coverage) -> Resu
     let mut checker = Checker { laws: MoneyLaws::from_level(level), ..Checker::new(Thoroughness::Quick) };
     checker.start(start, report)?;
     for step in &steps {
-        if checker.model.rule_level > level {
+        if level == 8 && checker.model.rule_level > level {
             break;
         }
         checker.step(step, report)?;

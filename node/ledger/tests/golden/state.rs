@@ -317,6 +317,11 @@ fn senders(state: &mut State) {
     state.restrictions.set((), restrictions);
     state.exports.set(ledger::Caller::Province(ledger::Province::new(32).expect("a province")), AT);
     state.export_files.set((ledger::Caller::Agency(area(320_500)), ledger::id::FileDigest(904)), AT);
+    let [written_at, succeeded_at, failed_at] = [907, 908, 909].map(|ms| Some(ledger::Stamp(ms)));
+    state.export_reports.set(
+        (ledger::Caller::Agency(area(320_500)), ledger::command::ExportTable::Book),
+        ledger::state::ExportRecord { written_at, succeeded_at, failed_at },
+    );
     state.activations.set(9, ledger::state::Activation { index: 905, at: AT });
     state.person_keys.set((), vec![ledger::id::KeyFingerprint(906)]);
     state.further_premiums.set(

@@ -188,6 +188,7 @@ impl Model {
         });
         same!(exports, self.exports.len(), |office| self.exports.get(&office).copied());
         same!(export_files, self.export_files.len(), |file| self.export_files.get(&file).copied());
+        same!(export_reports, self.export_reports.len(), |key| self.export_reports.get(&key).copied());
         same!(activations, self.activations.len(), |level| self.activations.get(&level).copied());
         same!(person_keys, self.person_keys.iter().count(), |()| self.person_keys.clone());
         same_on_shelf!(lost_bills, self.lost_bills.len(), |bill| self.lost_bills.get(&bill).copied());

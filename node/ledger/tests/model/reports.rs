@@ -1,14 +1,25 @@
 //! Facts that the ledger keeps for programs, and that no other rule reads.
 
 use super::{Model, RuleResult};
+use ledger::command::ExportTable;
+use ledger::id::FileDigest;
 use ledger::rules::{ReportCaughtUp, ReportExport, ReportLostBill, SetPersonKeys};
-use ledger::state::{CatchUp, Moment};
+use ledger::state::{CatchUp, ExportRecord, Moment};
 use ledger::{Caller, Position, Refusal, Stamp};
 
 impl Model {
     pub(super) fn report_export(&mut self, caller: &Caller, params: &ReportExport) -> RuleResult {
-        let &ReportExport { written_at, digest } = params;
-        let last = |office: &Caller| self.exports.get(office).map_or(0, |last| last.0.min(self.now.0));
+        let &ReportExport { written_at, digest, table, failed } = params;
+        let table = table.unwrap_or(ExportTable::Persons);
+        let record =
+            |office: &Caller| match (self.export_reports.get(&(*office, table)), self.exports.get(office)) {
+                (Some(record), _) => *record,
+                (None, Some(&time)) if table == ExportTable::Persons => {
+                    ExportRecord { written_at: Some(time), succeeded_at: Some(time), failed_at: None }
+                }
+                _ => ExportRecord::default(),
+            };
+        let last = |office: &Caller| record(office).written_at.map_or(0, |last| last.0.min(self.now.0));
         let wider = match caller {
             Caller::Agency(area) if !self.areas.contains_key(area) => return Err(Refusal::AreaUnknown),
             Caller::Province(code) if !self.provinces.contains_key(code) => {
@@ -17,19 +28,33 @@ impl Model {
             Caller::Agency(area) => last(&Caller::Province(area.province())),
             _ => 0,
         };
+        if failed == Some(true) {
+            let record = ExportRecord { failed_at: Some(self.now), ..record(caller) };
+            self.export_reports.insert((*caller, table), record);
+            return Ok(Vec::new());
+        }
         let known = last(caller);
         if known.max(wider).saturating_sub(written_at.0) > 20 * 3_600_000 {
             return Err(Refusal::EffectiveInPast);
         }
         let own = written_at.0.clamp(known, self.now.0);
-        if let Some(digest) = digest {
+        if let Some(FileDigest(digest)) = digest {
+            let mut bytes = digest.to_be_bytes();
+            bytes[0] ^= table as u8;
+            let digest = FileDigest(u128::from_be_bytes(bytes));
             let is_repeated = |then: &Stamp| then.0 < known.max(wider) || written_at.day() <= then.day();
             if self.export_files.get(&(*caller, digest)).is_some_and(is_repeated) {
                 return Err(Refusal::ExportReplaced);
             }
             self.export_files.insert((*caller, digest), Stamp(own.max(wider)));
         }
-        self.exports.insert(*caller, Stamp(own));
+        if self.rule_level >= 10 {
+            let record =
+                ExportRecord { written_at: Some(Stamp(own)), succeeded_at: Some(self.now), failed_at: None };
+            self.export_reports.insert((*caller, table), record);
+        } else {
+            self.exports.insert(*caller, Stamp(own));
+        }
         Ok(Vec::new())
     }
 

@@ -124,7 +124,11 @@ impl Source for Picks<'_> {
     }
 
     fn has(&mut self, field: &str) -> bool {
-        self.pick().is_multiple_of(2)
-            && (field != "digest" || self.model.rule_level >= ledger::level::EXPORT_DIGESTS)
+        let level = match field {
+            "digest" => ledger::level::EXPORT_DIGESTS,
+            "table" | "failed" => ledger::level::EXPORT_TABLES,
+            _ => ledger::level::BEFORE_GENESIS,
+        };
+        self.pick().is_multiple_of(2) && self.model.rule_level >= level
     }
 }

@@ -3,15 +3,16 @@
 use super::insurance::has_left_account;
 use super::{RequestPlan, Sender, Verb};
 use crate::model::{Model, RelationPhase};
-use ledger::command::InsuranceStatus;
+use ledger::command::{ExportTable, InsuranceStatus};
 use ledger::rules::{ActivateRules, ReportCaughtUp, ReportExport, SetTimeBack, Tick};
 use ledger::state::{CaseState, OfferState};
 use ledger::{Call, Caller};
 
 impl Sender {
-    /// One of the reports of level 9. Half of them are exports of one province, which has two files.
+    /// One of the reports of level 9. Half of them are exports of one province, which has two files. From level 10 on, it has two
+    /// tables, and some of its loads fail.
     fn report(&mut self, model: &Model, plan: &RequestPlan) -> (Caller, Call) {
-        let [digest_pick, verb_pick, ..] = plan.picks;
+        let [digest_pick, verb_pick, table_pick, failure_pick, ..] = plan.picks;
         let others = [Verb::SetPersonKeys, Verb::ReportCaughtUp, Verb::ReportLostBill, Verb::ReportExport];
         if verb_pick % 16 == 15 {
             let province = super::world::province(0);
@@ -22,7 +23,10 @@ impl Sender {
             return self.by_fields(model, &RequestPlan { verb, ..*plan });
         }
         let digest = Some(ledger::id::FileDigest((digest_pick % 2).into()));
-        let export = ReportExport { written_at: ledger::Stamp(self.stamp), digest };
+        let has_tables = model.rule_level >= ledger::level::EXPORT_TABLES;
+        let table = (has_tables && table_pick.is_multiple_of(2)).then_some(ExportTable::Book);
+        let failed = (has_tables && failure_pick.is_multiple_of(4)).then_some(true);
+        let export = ReportExport { written_at: ledger::Stamp(self.stamp), digest, table, failed };
         (Caller::Province(super::world::province(0)), export.into())
     }
 
@@ -148,8 +152,12 @@ impl Sender {
             Verb::Tick => (Caller::Node, Call::Tick(Tick)),
             Verb::SetTimeBack => (Caller::National, Call::SetTimeBack(SetTimeBack)),
             Verb::ActivateRules => {
-                // A node would stop at a level that it does not know.
-                let level = 2 + u16::from(plan.picks[0]) % (ledger::level::LATEST - 1);
+                // The latest level follows level 9 only, so that the kept seeds still meet their cases.
+                let level = if model.rule_level >= 9 {
+                    ledger::level::LATEST
+                } else {
+                    2 + u16::from(plan.picks[0]) % 8
+                };
                 (Caller::National, Call::ActivateRules(ActivateRules { level }))
             }
         }

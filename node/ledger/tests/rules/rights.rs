@@ -27,7 +27,7 @@ const SETUP: &[&str] = &[
     "insure leaver employee suzhou 100",
     "terminate-insurance person=leaver",
     "enrol-person person=leaver insurance=resident area=jinan",
-    "activate-rules level=9",
+    "activate-rules level=10",
     "set-account-keeping province=32 outside=yes",
     "set-quota as=A relation=R amount=10",
 ];

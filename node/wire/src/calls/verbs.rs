@@ -316,7 +316,6 @@ conversions! {
     FreeId { id, new_id, file }
     UndoJoin { person, file }
     SetRestrictions { seals_from, removed_nodes, revocation_lists }
-    ReportExport { written_at, digest }
     SetPersonKeys { fingerprints }
     ReportCaughtUp { province, withdrawn }
     ReportLostBill { bill }

@@ -340,3 +340,14 @@ impl Random for FundQuota {
         FundQuota { relation, amount, reference, expiry, imported }
     }
 }
+
+impl Random for ReportExport {
+    fn random(source: &mut RandomSource) -> ReportExport {
+        ReportExport {
+            written_at: Random::random(source),
+            digest: Random::random(source),
+            table: Option::random(source).filter(|table| *table != ledger::command::ExportTable::Persons),
+            failed: bool::random(source).then_some(true),
+        }
+    }
+}

@@ -6,6 +6,7 @@ import gongji.v1.AuthoriseSpend;
 import gongji.v1.Credential;
 import gongji.v1.CredentialKind;
 import gongji.v1.CreditKind;
+import gongji.v1.ExportTable;
 import gongji.v1.Policy;
 import gongji.v1.Seal;
 import gongji.v1.Settle;
@@ -62,6 +63,8 @@ final class Seals {
             whole.getPayPremiumBuilder().setUseOwnAccount(true);
         } else if (whole.hasBookCredit() && whole.getBookCredit().getKindValue() == 0) {
             whole.getBookCreditBuilder().setKind(CreditKind.CREDIT_KIND_CONTRIBUTION);
+        } else if (whole.getReportExport().getTable() == ExportTable.EXPORT_TABLE_PERSONS) {
+            whole.getReportExportBuilder().clearTable();
         } else if (whole.hasSetDirectLimits()) {
             whole.getSetDirectLimitsBuilder().setLimits(whole.getSetDirectLimits().getLimits());
         } else if (whole.getSetPolicy().hasPolicy()) {
