@@ -192,15 +192,26 @@ groups:
       # or for all provinces if its nodes have the label scope="national".
       - alert: GongjiExportLate
         expr: >-
-          min by (office) (
-          gongji_export_age_seconds{scope="national"}
-          or (label_replace(gongji_export_age_seconds, "province", "$1", "office", "(..).*") and on (province) gongji_node_info)
+          min by (office, table) (
+          gongji_export_table_age_seconds{scope="national"}
+          or (label_replace(gongji_export_table_age_seconds, "province", "$1", "office", "(..).*") and on (province) gongji_node_info)
           ) > 36 * 3600
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "The daily export of {{ $labels.office }} has not arrived, so the ledger misses its deaths and moves"
-          next: "See the exit code of its gongji load persons --update, and the age of the file: docs/load.md"
+          summary: "The last export of the {{ $labels.table }} of {{ $labels.office }} that was loaded or compared is more than 36 hours old"
+          next: "See that the office exports the table, and that its daily job runs: docs/load.md"
+      - alert: GongjiExportFailed
+        expr: >-
+          max by (office, table) (
+          gongji_export_table_failed{scope="national"}
+          or (label_replace(gongji_export_table_failed, "province", "$1", "office", "(..).*") and on (province) gongji_node_info)
+          ) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The load or the comparison of the {{ $labels.table }} of {{ $labels.office }} has failed"
+          next: "The log of the office's daily job says why: docs/load.md"
       - alert: GongjiInstitutionUnknown
         expr: sum by (province) (increase(gongji_unknown_institutions_total[1h])) > 0
         labels: { severity: warning }

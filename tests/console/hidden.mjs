@@ -66,7 +66,7 @@ export const HIDDEN_FIELDS = {
   'They serve the libraries.': 'ServerInfoResponse.version,batch_max,message_bytes_max,instance,ledger,applied_index,witness_key,rule_level',
   'It concerns the founding of a cluster, and `gongji status` names the command that is missing.': 'StatusResponse.scheme_not_started',
   'Operators get them from `gongji status`. The pages show the warnings and the fitness that follow from them.': `Margin.unfit
-    StatusResponse.cluster,term,ledger,rule_level,provinces_without_fund,catching_up Member.node,peer_address
+    StatusResponse.cluster,term,ledger,rule_level,provinces_without_fund,catching_up,exports Member.node,peer_address
     NodeStatus.term,committed_index,leader,changing,ledger_ahead_ms,known_rule_level,applied_a_minute,commit,left_behind
     NodeStatus.scrubbed_percent,scrubbed_at,repairs`,
 };

@@ -227,9 +227,9 @@ tests:
     interval: 1m
     input_series:
       - { series: 'gongji_node_info{instance="a",province="32"}', values: '1x30' }
-      - { series: 'gongji_export_age_seconds{instance="a",office="32"}', values: '90000+60x30' }
-      - { series: 'gongji_export_age_seconds{instance="a",office="320500"}', values: '140000+60x30' }
-      - { series: 'gongji_export_age_seconds{instance="a",office="41"}', values: '140000+60x30' }
+      - { series: 'gongji_export_table_age_seconds{instance="a",office="32",table="persons"}', values: '90000+60x30' }
+      - { series: 'gongji_export_table_age_seconds{instance="a",office="320500",table="persons"}', values: '140000+60x30' }
+      - { series: 'gongji_export_table_age_seconds{instance="a",office="41",table="persons"}', values: '140000+60x30' }
       - { series: 'gongji_catching_up{instance="a",province="32"}', values: '1x24 0x5' }
       - { series: 'gongji_catching_up{instance="a",province="41"}', values: '1x30' }
     promql_expr_test:
@@ -243,8 +243,8 @@ tests:
     interval: 1m
     input_series:
       - { series: 'gongji_node_info{instance="a",scope="national",province="11"}', values: '1x30' }
-      - { series: 'gongji_export_age_seconds{instance="a",scope="national",office="32"}', values: '90000+60x30' }
-      - { series: 'gongji_export_age_seconds{instance="a",scope="national",office="41"}', values: '140000+60x30' }
+      - { series: 'gongji_export_table_age_seconds{instance="a",scope="national",office="32",table="persons"}', values: '90000+60x30' }
+      - { series: 'gongji_export_table_age_seconds{instance="a",scope="national",office="41",table="persons"}', values: '140000+60x30' }
       - { series: 'gongji_catching_up{instance="a",scope="national",province="32"}', values: '1x30' }
     promql_expr_test:
       - expr: count by (alertname, office, province) (ALERTS{alertname=~"GongjiExportLate|GongjiCatchingUp",alertstate="firing"})
@@ -252,6 +252,33 @@ tests:
         exp_samples:
           - { labels: '{alertname="GongjiExportLate",office="41"}', value: 1 }
           - { labels: '{alertname="GongjiCatchingUp",province="32"}', value: 1 }
+  - name: a fresh export hides no late table, and a failure fires until the next success
+    interval: 1m
+    input_series:
+      - { series: 'gongji_node_info{instance="a",province="32"}', values: '1x30' }
+      - { series: 'gongji_export_table_age_seconds{instance="a",office="32",table="persons"}', values: '0+60x30' }
+      - { series: 'gongji_export_table_age_seconds{instance="a",office="32",table="institutions"}', values: '140000+60x30' }
+      - { series: 'gongji_export_table_age_seconds{instance="a",office="32",table="book"}', values: '140000+60x30' }
+      - { series: 'gongji_export_table_failed{instance="a",office="32",table="persons"}', values: '0x30' }
+      - { series: 'gongji_export_table_failed{instance="a",office="32",table="book"}', values: '0x9 1x14 0x5' }
+      - { series: 'gongji_export_table_failed{instance="a",office="41",table="book"}', values: '1x30' }
+    promql_expr_test:
+      - expr: count by (alertname, office, table) (ALERTS{alertname=~"GongjiExport.*",alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="GongjiExportLate",office="32",table="institutions"}', value: 1 }
+          - { labels: '{alertname="GongjiExportLate",office="32",table="book"}', value: 1 }
+          - { labels: '{alertname="GongjiExportFailed",office="32",table="book"}', value: 1 }
+      - { expr: 'ALERTS{alertname="GongjiExportFailed"}', eval_time: 26m, exp_samples: [] }
+  - name: the national agency hears of every failure
+    interval: 1m
+    input_series:
+      - { series: 'gongji_node_info{instance="a",scope="national",province="11"}', values: '1x10' }
+      - { series: 'gongji_export_table_failed{instance="a",scope="national",office="410100",table="persons"}', values: '1x10' }
+    promql_expr_test:
+      - expr: count by (office) (ALERTS{alertname="GongjiExportFailed",alertstate="firing"})
+        eval_time: 6m
+        exp_samples: [{ labels: '{office="410100"}', value: 1 }]
   - name: a stalled archive
     interval: 1m
     input_series:

@@ -1,5 +1,7 @@
 //! Renders the status of a cluster, and finds the exit code for it.
 
+mod exports;
+
 use crate::cli_error::Exit;
 use comfy_table::Cell;
 use i18n::relayed::{NOTE, TIME};
@@ -74,6 +76,7 @@ pub fn render(status: &v1::StatusResponse) -> String {
             ahead
         ));
     }
+    lines.extend(exports::render(&status.exports));
     lines.join("\n")
 }
 

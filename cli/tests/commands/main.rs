@@ -34,6 +34,7 @@ mod send;
 #[path = "../../../node/tests/in_process/single_node.rs"]
 mod single_node;
 mod statement;
+mod status;
 mod submit;
 mod systemd;
 mod trail;

@@ -14,8 +14,8 @@ fn each_office_stays_watched_from_its_first_export() {
     for office in ["lianyungang", "32", "suzhou"] {
         stage.run(&["wait 1d", &format!("report-export written-at=now by={office}")]).expect("valid");
     }
-    let ages =
-        last_exports(&stage.state).into_iter().map(|(_, time)| (stage.state.time().0 - time.0) / DAY_MS);
+    let times = last_exports(&stage.state).into_iter().filter_map(|export| export.awaited_since);
+    let ages = times.map(|time| (stage.state.time().0 - time.0) / DAY_MS);
     // Suzhou, Lianyungang, Jiangsu, and Henan, which has never exported.
     assert_eq!(Vec::from_iter(ages), [0, 1, 0, 3]);
 }
@@ -54,4 +54,23 @@ fn a_failure_stands_until_the_next_success() {
         assert_eq!(ages, expected, "{fields}");
     }
     assert_eq!(stage.state.export(jiangsu, ExportTable::Persons), ledger::state::ExportRecord::default());
+}
+
+#[test]
+fn a_province_ends_the_failure_of_its_city_but_not_the_other_way_round() {
+    let mut stage = Stage::new();
+    stage.run(&["world", "activate-rules level=10"]).expect("valid");
+    // For Suzhou and Jiangsu, true if the comparison has failed.
+    for (report, expected) in [
+        ("table=bindings failed=yes by=suzhou", &[][..]),
+        ("table=book failed=yes by=suzhou", &[true]),
+        ("table=book by=32", &[false, false]),
+        ("table=book failed=yes by=32", &[false, true]),
+        ("table=book by=suzhou", &[false, true]),
+        ("table=book failed=yes by=suzhou", &[true, true]),
+    ] {
+        stage.run(&["wait 1h", &format!("report-export written-at=now {report}")]).expect("valid");
+        let failures = last_exports(&stage.state).into_iter().map(|export| export.record.failed_at.is_some());
+        assert_eq!(Vec::from_iter(failures), expected, "{report}");
+    }
 }

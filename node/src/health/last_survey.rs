@@ -1,7 +1,8 @@
 //! The last survey of the node's disk and ledger, for its status. `tasks::survey` takes it.
 
 use super::fitness::WorkProgress;
-use ledger::Province;
+use ledger::query::exports::LastExport;
+use ledger::{Province, Stamp};
 use parking_lot::Mutex;
 use proto::v1::Warning;
 use state::Sizes;
@@ -32,8 +33,9 @@ pub(crate) struct Survey {
     pub without_fund: Vec<Province>,
     /// Provinces that are catching up after a restore.
     pub catching_up: Vec<Province>,
-    /// The seconds since the last export of each province or area from which one is expected.
-    pub export_ages: Vec<(String, u64)>,
+    /// The daily exports that are watched.
+    pub exports: Vec<LastExport>,
+    pub ledger_time: Stamp,
 }
 
 /// The surveys of a node.

@@ -142,13 +142,19 @@ impl pb::cluster_server::Cluster for ClusterService {
     }
 
     async fn status(&self, request: Request<pb::StatusRequest>) -> Reply<pb::StatusResponse> {
-        if !request.get_ref().local {
-            return Ok(Response::new(node_status::of_cluster(&self.shared).await));
-        }
-        let survey = self.shared.tasks.surveyor.survey(survey::CLIENT_TIMEOUT).await;
-        let status = node_status::of_node_at(&self.shared, &survey, request.get_ref().digest_index);
-        let digest_index = status.digest_index;
-        Ok(Response::new(node_status::response(&self.shared, &survey, vec![status], digest_index)))
+        let identity = Identity::of(request.extensions())?;
+        let response = if request.get_ref().local {
+            let survey = self.shared.tasks.surveyor.survey(survey::CLIENT_TIMEOUT).await;
+            let status = node_status::of_node_at(&self.shared, &survey, request.get_ref().digest_index);
+            let digest_index = status.digest_index;
+            node_status::response(&self.shared, &survey, vec![status], digest_index)
+        } else {
+            node_status::of_cluster(&self.shared).await
+        };
+        Ok(Response::new(pb::StatusResponse {
+            exports: node_status::exports(&self.shared, &identity),
+            ..response
+        }))
     }
 
     async fn add_learner(&self, request: Request<pb::AddLearnerRequest>) -> Reply<pb::AddLearnerResponse> {

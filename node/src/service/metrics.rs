@@ -18,7 +18,7 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::{ConstGauge, Gauge};
 use prometheus_client::metrics::info::Info;
 use prometheus_client::registry::Registry;
-use proto::v1::{Fitness, Reason, Warning};
+use proto::v1::{ExportTable, Fitness, Reason, Warning};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -278,6 +278,32 @@ fn add_backfill(metrics: &mut Metrics, shared: &Shared) {
     metrics.0.register("journal_backfill_bytes", "Bytes that other nodes have sent for these gaps", bytes);
 }
 
+fn add_exports(metrics: &mut Metrics, survey: &Survey) {
+    let ages = Family::<[(&str, String); 2], Gauge<u64, AtomicU64>>::default();
+    let failures = Family::<[(&str, String); 2], Gauge<u64, AtomicU64>>::default();
+    let mut ages_of_persons = Vec::new();
+    for export in &survey.exports {
+        let status = wire::export_status_to_proto(export);
+        let table = status.table().as_str_name().trim_start_matches("EXPORT_TABLE_").to_lowercase();
+        let labels = [("office", status.office.clone()), ("table", table)];
+        failures.get_or_create(&labels).set(status.failed_at.is_some().into());
+        if let Some(since) = export.awaited_since {
+            let age = survey.ledger_time.0.saturating_sub(since.0) / 1_000;
+            ages.get_or_create(&labels).set(age);
+            if status.table() == ExportTable::Persons {
+                ages_of_persons.push((status.office, age));
+            }
+        }
+    }
+    let help = "The age of the last export of persons that a province or an area has loaded";
+    metrics.gauges("export_age_seconds", help, "office", ages_of_persons);
+    let help =
+        "The age of the last export of each daily table that a province or an area has loaded or compared";
+    metrics.0.register("export_table_age_seconds", help, ages);
+    let help = "1 if the load or the comparison of a daily table has failed since its last success";
+    metrics.0.register("export_table_failed", help, failures);
+}
+
 fn add_upkeep(metrics: &mut Metrics, shared: &Shared, survey: &Survey) {
     let common = shared.tasks.warnings.of_cluster();
     let kinds = (1..).map_while(|number| Warning::try_from(number).ok());
@@ -301,8 +327,7 @@ fn add_upkeep(metrics: &mut Metrics, shared: &Shared, survey: &Survey) {
         services.iter().filter_map(|(service, last)| Some((service.to_string(), last.at()?.0 / 1_000)));
     let help = "The time up to which the folder of a backup service restores the ledger";
     metrics.gauges("archive_last_timestamp_seconds", help, "service", runs.collect());
-    let help = "The age of the last export of persons that a province or an area has loaded";
-    metrics.gauges("export_age_seconds", help, "office", survey.export_ages.clone());
+    add_exports(metrics, survey);
     let catching_up = survey.catching_up.iter().map(|province| (province.to_string(), 1));
     let help = "1 for each province that is catching up after a restore";
     metrics.gauges("catching_up", help, "province", catching_up.collect());

@@ -8,7 +8,7 @@ use crate::raft::clocks::describe_duration;
 use crate::raft::{Member, NodeId};
 use crate::service::shared::Shared;
 use crate::tasks::survey;
-use crate::trust::identity::province_code;
+use crate::trust::identity::{Identity, province_code};
 use proto::v1 as pb;
 use state::DIGEST_HISTORY_LEN;
 use std::collections::{BTreeMap, BTreeSet};
@@ -92,6 +92,13 @@ pub(super) fn of_node_at(shared: &Shared, survey: &Survey, digest_index: u64) ->
     status
 }
 
+/// The daily exports that a client may see.
+pub(super) fn exports(shared: &Shared, identity: &Identity) -> Vec<pb::ExportStatus> {
+    let survey = shared.tasks.health.surveys.last.lock().clone();
+    let visible = survey.exports.iter().filter(|export| identity.sees_exports_of(&export.office));
+    visible.map(wire::export_status_to_proto).collect()
+}
+
 /// The status of all members, with their digests at one index.
 pub(super) async fn of_cluster(shared: &Shared) -> pb::StatusResponse {
     let survey = shared.tasks.surveyor.survey(survey::CLIENT_TIMEOUT).await;
@@ -172,6 +179,7 @@ pub(super) fn response(
         catching_up: survey.catching_up.iter().map(ToString::to_string).collect(),
         autopilot: AutopilotSettings::of(&raft_status.members).map(|settings| settings.to_proto()),
         provinces_without_fund: survey.without_fund.iter().map(ToString::to_string).collect(),
+        exports: Vec::new(),
     }
 }
 

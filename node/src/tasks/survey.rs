@@ -87,16 +87,10 @@ impl Surveyor {
         if let Some(restore) = self.restore.get(state) {
             survey.catching_up = restore.provinces_catching_up(state);
         }
-        survey.export_ages.clear();
+        survey.ledger_time = state.time();
         // Below this level, nobody could end the alert.
-        let can_report = state.rule_level() >= ledger::level::EXPORT_REPORTS;
-        for (office, time) in ledger::query::exports::last_exports(state).into_iter().filter(|_| can_report) {
-            let code = match office {
-                ledger::Caller::Agency(area) => area.to_string(),
-                ledger::Caller::Province(province) => province.to_string(),
-                _ => continue,
-            };
-            survey.export_ages.push((code, state.time().0.saturating_sub(time.0) / 1_000));
+        if state.rule_level() >= ledger::level::EXPORT_REPORTS {
+            survey.exports = ledger::query::exports::last_exports(state);
         }
         if state.policy.hard_stop {
             let has_no_fund =

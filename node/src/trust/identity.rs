@@ -270,6 +270,11 @@ impl Identity {
         self.has_name(MAY_MONITOR)
     }
 
+    /// True if the status may show the daily exports of an office.
+    pub(crate) fn sees_exports_of(&self, office: &Caller) -> bool {
+        self.has_name(MAY_AUDIT) || self.speaks_for(office, || None)
+    }
+
     /// The name, and the serial number of the certificate. Several clerks may have the same name.
     pub(crate) fn with_serial(&self) -> String {
         match self {

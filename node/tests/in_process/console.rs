@@ -174,6 +174,11 @@ async fn metrics_are_published_and_those_in_alerts_and_dashboard_exist() {
     assert_eq!(get_secure(&nation, &node, "/readyz", "").await.code, 200);
     let metrics = get_secure(&nation, &node, "/metrics", "").await;
     assert!(metrics.body.contains("gongji_export_age_seconds{office=\"32\"} 1"), "{}", metrics.body);
+    for series in
+        ["age_seconds{office=\"32\",table=\"persons\"} 1", "failed{office=\"32\",table=\"persons\"} 0"]
+    {
+        assert!(metrics.body.contains(&format!("gongji_export_table_{series}")), "{}", metrics.body);
+    }
     assert!(metrics.head.contains("application/openmetrics-text") && metrics.body.ends_with("# EOF\n"));
     // Only a restored ledger has a series of the last one.
     let names = metrics.body.lines().filter_map(|line| line.split([' ', '{']).next());

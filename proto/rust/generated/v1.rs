@@ -18038,6 +18038,9 @@ pub struct StatusResponse {
     /// The provinces that are catching up after a restore, by their two digits.
     #[prost(string, repeated, tag = "15")]
     pub catching_up: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The daily exports that are watched, by table and office. A province or an area gets only its own.
+    #[prost(message, repeated, tag = "16")]
+    pub exports: ::prost::alloc::vec::Vec<ExportStatus>,
 }
 impl ::prost::Name for StatusResponse {
     const NAME: &'static str = "StatusResponse";
@@ -18047,6 +18050,36 @@ impl ::prost::Name for StatusResponse {
     }
     fn type_url() -> ::prost::alloc::string::String {
         "/gongji.v1.StatusResponse".into()
+    }
+}
+/// The last outcome of an office's daily export of persons or institutions, or of the comparison of its book.
+/// A province's success counts for all its areas. A province has the times of its last success, by whichever office.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ExportStatus {
+    /// The province by its two digits, or the area by its six.
+    #[prost(string, tag = "1")]
+    pub office: ::prost::alloc::string::String,
+    /// The table: persons, institutions or the book.
+    #[prost(enumeration = "ExportTable", tag = "2")]
+    pub table: i32,
+    /// The time at which the newest export was written. Absent if none has succeeded.
+    #[prost(message, optional, tag = "3")]
+    pub written_at: ::core::option::Option<::prost_types::Timestamp>,
+    /// The ledger time of the last success. Absent if there was none.
+    #[prost(message, optional, tag = "4")]
+    pub succeeded_at: ::core::option::Option<::prost_types::Timestamp>,
+    /// The ledger time of the last failure since then. Absent if there was none.
+    #[prost(message, optional, tag = "5")]
+    pub failed_at: ::core::option::Option<::prost_types::Timestamp>,
+}
+impl ::prost::Name for ExportStatus {
+    const NAME: &'static str = "ExportStatus";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.ExportStatus".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.ExportStatus".into()
     }
 }
 /// The number of failures that the cluster can survive: "need 4 of 7, 3 may fail".

@@ -1,29 +1,67 @@
-//! How current the offices keep their persons (rule `person-export`).
+//! How current the offices keep their tables (rule `person-export`).
 
 use crate::command::{Caller, ExportTable};
 use crate::stamp::Stamp;
-use crate::state::State;
+use crate::state::{ExportRecord, State};
 use alloc::vec::Vec;
 
-/// The offices from which exports are expected, each with the time of its last one.
+/// The tables that are expected every day.
+const DAILY_TABLES: [ExportTable; 3] = [ExportTable::Persons, ExportTable::Institutions, ExportTable::Book];
+
+/// A daily export that is watched.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LastExport {
+    /// The province or the area.
+    pub office: Caller,
+    /// The table.
+    pub table: ExportTable,
+    /// The last success that counts for the office, and its own failure since then.
+    pub record: ExportRecord,
+    /// The time from which the next export is waited for. None if the office has only failed.
+    pub awaited_since: Option<Stamp>,
+}
+
+/// The daily exports that are watched: each from an office's first report about its table.
 ///
 /// A province's export stands for all its areas, and a pool's for those that were merged into it. A province has the time of
-/// its newest export, by whichever office. One with its own book that has none is waited for since its changeover.
-pub fn last_exports(state: &State) -> Vec<(Caller, Stamp)> {
-    let last = |office| state.export(office, ExportTable::Persons).written_at;
-    let mut offices = Vec::new();
-    for (province, record) in state.provinces.iter() {
-        let whole = last(Caller::Province(*province));
-        let mut newest = whole;
-        for (area, _) in state.areas.iter().filter(|(area, _)| area.province() == *province) {
-            let Some(own) = last(Caller::Agency(*area)) else { continue };
-            let wider = whole.max(last(Caller::Agency(state.effective_area(*area))));
-            offices.push((Caller::Agency(*area), wider.map_or(own, |wider| wider.max(own))));
-            newest = newest.max(Some(own));
+/// its newest export, by whichever office, but only its own success ends its failure. One with its own book that has exported no
+/// persons is waited for since its changeover.
+pub fn last_exports(state: &State) -> Vec<LastExport> {
+    let mut exports = Vec::new();
+    for table in DAILY_TABLES {
+        let mut watch = |office, record: ExportRecord, changeover: Option<Stamp>| {
+            let awaited_since = record.written_at.or(changeover);
+            if awaited_since.is_some() || record.failed_at.is_some() {
+                exports.push(LastExport { office, table, record, awaited_since });
+            }
+        };
+        for (province, record) in state.provinces.iter() {
+            let whole = state.export(Caller::Province(*province), table);
+            let mut newest = whole;
+            for (area, _) in state.areas.iter().filter(|(area, _)| area.province() == *province) {
+                let own = state.export(Caller::Agency(*area), table);
+                if own == ExportRecord::default() {
+                    continue;
+                }
+                let pool = state.export(Caller::Agency(state.effective_area(*area)), table);
+                let wider = with_success_of(whole, pool);
+                let failed_at = own.failed_at.filter(|failed_at| Some(*failed_at) >= wider.succeeded_at);
+                watch(Caller::Agency(*area), ExportRecord { failed_at, ..with_success_of(own, wider) }, None);
+                newest = with_success_of(newest, own);
+            }
+            let keeping = record.keeping.iter().flatten().rfind(|(from, _)| *from <= state.time());
+            let changeover = keeping.filter(|(_, keeping)| keeping.outside && table == ExportTable::Persons);
+            watch(Caller::Province(*province), newest, changeover.map(|(from, _)| *from));
         }
-        let keeping = record.keeping.iter().flatten().rfind(|(from, _)| *from <= state.time());
-        let changeover = keeping.filter(|(_, keeping)| keeping.outside).map(|(from, _)| *from);
-        offices.extend(newest.or(changeover).map(|time| (Caller::Province(*province), time)));
     }
-    offices
+    exports
+}
+
+/// A record with the times of another one's success, where those are later.
+fn with_success_of(record: ExportRecord, other: ExportRecord) -> ExportRecord {
+    ExportRecord {
+        written_at: record.written_at.max(other.written_at),
+        succeeded_at: record.succeeded_at.max(other.succeeded_at),
+        failed_at: record.failed_at,
+    }
 }

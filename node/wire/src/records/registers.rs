@@ -94,3 +94,18 @@ pub fn calendar_to_proto(year: u16, record: &CalendarRecord) -> pb::Calendar {
         workdays: record.workdays.iter().copied().map(format_day).collect(),
     }
 }
+
+/// Writes the last outcome of a daily export.
+pub fn export_status_to_proto(export: &ledger::query::exports::LastExport) -> pb::ExportStatus {
+    pb::ExportStatus {
+        office: match export.office {
+            ledger::Caller::Agency(area) => area.to_string(),
+            ledger::Caller::Province(province) => province.to_string(),
+            _ => String::new(),
+        },
+        table: crate::enums::write_export_table(export.table),
+        written_at: export.record.written_at.map(stamp_to_proto),
+        succeeded_at: export.record.succeeded_at.map(stamp_to_proto),
+        failed_at: export.record.failed_at.map(stamp_to_proto),
+    }
+}
