@@ -31,7 +31,7 @@ pub enum CertCommand {
     },
     /// Creates a key and a request for its certificate. Run this on the machine that will use the key
     Request {
-        /// The holder's name: node/32000001, gateway/32, bridge/32, staff/320500/li.na, reader/32,
+        /// The holder's name: node/32000001, gateway/32, bridge/32, loader/32, staff/320500/li.na, reader/32,
         /// institution/H41010000001, operator, …
         name: Name,
         /// The folder for the key and the request [default: ~/.config/gongji]
@@ -152,8 +152,10 @@ fn explain(name: &Name) {
     eprintln!("{name}: {}", rights_of(name));
     let narrower = match name {
         Name::National => "staff/national/PERSON auditor".to_owned(),
-        Name::Province(code) => format!("gateway/{code} bridge/{code} staff/{code}/PERSON reader/{code}"),
-        Name::Agency(area) => format!("staff/{area}/PERSON reader/{area}"),
+        Name::Province(code) => {
+            format!("gateway/{code} bridge/{code} loader/{code} staff/{code}/PERSON reader/{code}")
+        }
+        Name::Agency(area) => format!("loader/{area} staff/{area}/PERSON reader/{area}"),
         _ => return,
     };
     eprintln!("  {}", tr!("names for one job allow less: {narrower}", narrower));
@@ -184,6 +186,7 @@ fn rights_of(name: &Name) -> String {
         Name::Job(Job::Bridge(_)) => {
             tr!("keeps the province's book in step with the ledger, and reads the province's feed")
         }
+        Name::Job(Job::Loader(_)) => tr!("loads the agency's exports, and compares its book with the ledger"),
         Name::Job(Job::Reader { .. }) => tr!("reads what the agency reads, and sends nothing"),
         Name::Job(Job::Staff { office: Office::National, .. }) => rights_of(&Name::National),
         Name::Job(Job::Staff { .. }) => {

@@ -41,7 +41,7 @@ async fn signing_says_what_a_name_allows_and_which_names_allow_less() {
 
     let broad = sign("province/32").await;
     assert!(broad.err.contains("of its institutions"), "{}", broad.err);
-    assert!(broad.err.contains("gateway/32 bridge/32 staff/32/PERSON reader/32"), "{}", broad.err);
+    assert!(broad.err.contains("gateway/32 bridge/32 loader/32 staff/32/PERSON reader/32"), "{}", broad.err);
     let narrow = sign("staff/320500/li.na").await;
     assert!(narrow.err.contains("none of an institution") && !narrow.err.contains("less"), "{}", narrow.err);
     assert_eq!(narrow.out, broad.out);

@@ -21,6 +21,7 @@ mod finance;
 mod founding;
 mod gateway;
 mod load;
+mod loader;
 mod members;
 mod old_cluster;
 mod overview;

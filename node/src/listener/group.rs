@@ -7,7 +7,7 @@ use client::trust::{Job, Name};
 pub(crate) enum Group {
     /// Hospitals and pharmacies.
     Institutions,
-    /// The agencies of areas, members of staff and their desks, readers and auditors.
+    /// The agencies of areas, members of staff and their desks, readers, loaders and auditors.
     Desks,
     /// The nation and the provinces, with their gateways and bridges.
     Provinces,
@@ -48,6 +48,7 @@ mod tests {
             ("auditor", Some(Group::Desks)),
             ("staff/32/li.na", Some(Group::Desks)),
             ("reader/32", Some(Group::Desks)),
+            ("loader/32", Some(Group::Desks)),
             ("gateway/32", Some(Group::Provinces)),
             ("bridge/32", Some(Group::Provinces)),
             ("national", Some(Group::Provinces)),

@@ -61,8 +61,19 @@ impl StreamEncoder for FeedEncoder {
             })?;
             events.extend(visible.into_iter().flat_map(|visible| visible.events));
         }
+        if self.viewer.identity().is_loader() {
+            events = events.into_iter().filter_map(only_postings).collect();
+        }
         Ok(split_into_messages(events, page.covered, page.next, MAX_MESSAGE_BYTES))
     }
+}
+
+/// Reduces an event to what the comparison of a book needs: the money that has moved, and the reference of a debit, by which
+/// it knows those of the bridge. None if no money has moved.
+fn only_postings(event: pb::FeedEvent) -> Option<pb::FeedEvent> {
+    let pb::FeedEvent { id, index, at, event, postings, .. } = event;
+    let event = event.filter(|event| matches!(event.kind, Some(Kind::AccountDebited(_))));
+    (!postings.is_empty()).then(|| pb::FeedEvent { id, index, at, event, postings, ..Default::default() })
 }
 
 /// Splits the events before `next` into messages of at most `max_bytes`.

@@ -91,7 +91,7 @@ impl WatchEncoder {
             Vec::new()
         };
         let mut visible_seals = Vec::new();
-        if self.request.with_seals {
+        if self.request.with_seals && !self.viewer.identity().is_loader() {
             let SealedTransactions { transactions, seals, .. } = transactions_of(record)?;
             let position = Position::first_of(record.index);
             let read = state.read_blocking(|reader| {
@@ -115,6 +115,10 @@ impl WatchEncoder {
             transaction: self.request.with_transactions.then(|| wire::transaction_to_proto(transaction)),
             ..wire::decision_to_proto(transaction.caller, transaction.request, answer)
         };
+        // A load that resumes looks for its own transactions, and needs no others.
+        if self.viewer.identity().is_loader() {
+            return Ok(self.viewer.identity().may_send(transaction, false, || None).then(in_full));
+        }
         let may_watch = self.viewer.may_watch(state, &transaction.caller, answer.position);
         if may_watch {
             return Ok(Some(in_full()));

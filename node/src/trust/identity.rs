@@ -47,6 +47,7 @@ type NamePredicate = fn(&Name) -> bool;
 const IS_JOB: NamePredicate = |name| matches!(name, Name::Job(_));
 const IS_GATEWAY: NamePredicate = |name| matches!(name, Name::Job(Job::Gateway(_)));
 const IS_BRIDGE: NamePredicate = |name| matches!(name, Name::Job(Job::Bridge(_)));
+const IS_LOADER: NamePredicate = |name| matches!(name, Name::Job(Job::Loader(_)));
 const IS_READER: NamePredicate = |name| matches!(name, Name::Job(Job::Reader { .. }));
 /// The broad names of agencies, which have the rights of all their jobs.
 const IS_AGENCY: NamePredicate = |name| matches!(name, National | Province(_) | Agency(_));
@@ -56,11 +57,16 @@ const IS_AGENCY_OR_STAFF: NamePredicate =
 const IS_PARTY: NamePredicate = |name| IS_AGENCY_OR_STAFF(name) || matches!(name, Institution(_) | Platform);
 
 /// The names that may send transactions.
-const MAY_SUBMIT: NamePredicate = |name| IS_PARTY(name) || IS_GATEWAY(name) || IS_BRIDGE(name);
-/// The names that may call every query. Gateways and bridges have only those that their programs call.
+const MAY_SUBMIT: NamePredicate =
+    |name| IS_PARTY(name) || IS_GATEWAY(name) || IS_BRIDGE(name) || IS_LOADER(name);
+/// The names that may call every query. Gateways, bridges and loaders have only those that their programs call.
 const MAY_READ: NamePredicate = |name| IS_PARTY(name) || IS_READER(name) || *name == Auditor;
 const MAY_READ_OR_GATEWAY: NamePredicate = |name| MAY_READ(name) || IS_GATEWAY(name);
-const MAY_READ_OR_BRIDGE: NamePredicate = |name| MAY_READ(name) || IS_BRIDGE(name);
+const MAY_READ_OR_LOADER: NamePredicate = |name| MAY_READ(name) || IS_LOADER(name);
+/// The names that may read registers and settings.
+const MAY_READ_REGISTERS: NamePredicate = |name| MAY_READ_OR_GATEWAY(name) || IS_LOADER(name);
+/// The names that may follow a book.
+const MAY_READ_BOOK: NamePredicate = |name| MAY_READ_OR_LOADER(name) || IS_BRIDGE(name);
 /// The names that may see the status of the nodes.
 const MAY_MONITOR: NamePredicate =
     |name| MAY_AUDIT(name) || MAY_READ(name) && matches!(name.office(), Some(Office::Province(_)));
@@ -78,30 +84,36 @@ const PERMISSIONS: &[(&str, NamePredicate)] = &[
     ("/gongji.v1.Ledger/SubmitBatch", MAY_SUBMIT),
     ("/gongji.v1.Ledger/SubmitStream", MAY_SUBMIT),
     ("/gongji.v1.Ledger/GetReceipt", |name| IS_PARTY(name) || IS_READER(name)),
-    ("/gongji.v1.Ledger/Watch", MAY_READ),
-    ("/gongji.v1.Ledger/Feed", MAY_READ_OR_BRIDGE),
+    ("/gongji.v1.Ledger/Watch", MAY_READ_OR_LOADER),
+    ("/gongji.v1.Ledger/Feed", MAY_READ_BOOK),
     ("/gongji.v1.Ledger/Prove", MAY_READ),
     ("/gongji.v1.Ledger/GetHead", MAY_READ),
     ("/gongji.v1.Query/GetActivity", |name| MAY_READ(name) || MAY_MONITOR(name)),
-    ("/gongji.v1.Query/Forecast", |name| MAY_READ_OR_GATEWAY(name) && !IS_READER(name)),
+    ("/gongji.v1.Query/Forecast", |name| MAY_READ_OR_GATEWAY(name) && !IS_READER(name) || IS_LOADER(name)),
     ("/gongji.v1.Query/CheckDonors", |name| MAY_READ_OR_GATEWAY(name) && !IS_READER(name)),
-    ("/gongji.v1.Query/FindEnrolled", IS_AGENCY_OR_STAFF),
+    ("/gongji.v1.Query/FindEnrolled", |name| IS_AGENCY_OR_STAFF(name) || IS_LOADER(name)),
     ("/gongji.v1.Query/FindPayment", MAY_READ_OR_GATEWAY),
     ("/gongji.v1.Query/GetBill", MAY_READ_OR_GATEWAY),
-    ("/gongji.v1.Query/GetInstitution", MAY_READ_OR_GATEWAY),
-    ("/gongji.v1.Query/ListInstitutions", MAY_READ_OR_GATEWAY),
+    ("/gongji.v1.Query/GetInstitution", MAY_READ_REGISTERS),
+    ("/gongji.v1.Query/ListInstitutions", MAY_READ_REGISTERS),
     ("/gongji.v1.Query/ListDecisions", MAY_READ_OR_GATEWAY),
     ("/gongji.v1.Query/GetPayment", MAY_READ_OR_GATEWAY),
-    ("/gongji.v1.Query/GetPolicy", MAY_READ_OR_GATEWAY),
-    ("/gongji.v1.Query/GetPersonKeys", MAY_READ_OR_GATEWAY),
-    ("/gongji.v1.Query/GetRestore", |name| MAY_READ_OR_GATEWAY(name) || IS_BRIDGE(name) || MAY_OPERATE(name)),
+    ("/gongji.v1.Query/GetPolicy", MAY_READ_REGISTERS),
+    ("/gongji.v1.Query/GetPersonKeys", MAY_READ_REGISTERS),
+    ("/gongji.v1.Query/GetRestore", |name| MAY_READ_REGISTERS(name) || IS_BRIDGE(name) || MAY_OPERATE(name)),
     ("/gongji.v1.Query/ListPayments", MAY_READ_OR_GATEWAY),
     ("/gongji.v1.Query/Reconcile", MAY_READ_OR_GATEWAY),
-    ("/gongji.v1.Query/GetProvince", |name| MAY_READ_OR_GATEWAY(name) || IS_BRIDGE(name)),
-    ("/gongji.v1.Query/ListBookAccounts", MAY_READ_OR_BRIDGE),
-    ("/gongji.v1.Query/ListRelations", MAY_READ_OR_BRIDGE),
+    ("/gongji.v1.Query/GetProvince", |name| MAY_READ_REGISTERS(name) || IS_BRIDGE(name)),
+    ("/gongji.v1.Query/ListBookAccounts", MAY_READ_BOOK),
+    ("/gongji.v1.Query/ListRelations", MAY_READ_BOOK),
+    ("/gongji.v1.Query/GetArea", MAY_READ_OR_LOADER),
+    ("/gongji.v1.Query/GetBooking", MAY_READ_OR_LOADER),
+    ("/gongji.v1.Query/GetPerson", MAY_READ_OR_LOADER),
+    ("/gongji.v1.Query/GetRelation", MAY_READ_OR_LOADER),
+    ("/gongji.v1.Query/ListAccounts", MAY_READ_OR_LOADER),
+    ("/gongji.v1.Query/ListGrants", MAY_READ_OR_LOADER),
     ("/gongji.v1.Query/", MAY_READ),
-    ("/gongji.v1.Cluster/Status", MAY_MONITOR),
+    ("/gongji.v1.Cluster/Status", |name| MAY_MONITOR(name) || IS_LOADER(name)),
     ("/gongji.v1.Cluster/Audit", MAY_AUDIT),
     ("/gongji.v1.Cluster/Snapshot", MAY_OPERATE),
     ("/gongji.v1.Cluster/HandOver", MAY_OPERATE),
@@ -189,6 +201,7 @@ fn stands_for(name: &Name, caller: &Caller, area: impl Fn() -> Option<[ledger::A
         (Platform, Caller::Person(_)) | (Auditor, Caller::Auditor) => true,
         (Institution(own), Caller::Institution(code)) => own.as_bytes() == code.bytes(),
         _ if IS_GATEWAY(name) && !matches!(caller, Caller::Institution(_)) => false,
+        (Name::Job(Job::Loader(_)), Caller::Institution(_)) => false,
         _ => match (name.office(), caller) {
             (Some(Office::National), Caller::National) => true,
             (Some(Office::Province(own)), _) => province.is_some_and(|province| own == province.code()),
@@ -214,13 +227,14 @@ fn presents_premium(name: &Name, transaction: &Transaction) -> bool {
 /// True if a job includes a transaction of a caller for whom it stands.
 fn is_part_of(job: &Job, transaction: &Transaction, needs_system: bool) -> bool {
     match job {
-        // Only a bridge's job depends on the call, so no payment is converted here.
+        // Only the jobs of bridges and loaders depend on the call, so no payment is converted here.
         Job::Gateway(_) => true,
         Job::Staff { .. } => !matches!(transaction.caller, Caller::Institution(_)) && !needs_system,
         Job::Bridge(_) => {
             matches!(transaction.caller, Caller::Province(_))
                 && job.includes(&wire::call_to_proto(&transaction.call))
         }
+        Job::Loader(_) => job.includes(&wire::call_to_proto(&transaction.call)),
         _ => false,
     }
 }
@@ -258,6 +272,14 @@ impl Identity {
     /// True if one of the names is that of a member of staff.
     pub(crate) fn is_staff(&self) -> bool {
         self.names().unwrap_or_default().iter().any(|name| matches!(name, Name::Job(Job::Staff { .. })))
+    }
+
+    /// True for a loader, unless another of its names reads everything that its office does.
+    pub(crate) fn is_loader(&self) -> bool {
+        let names = self.names().unwrap_or_default();
+        let offices = || names.iter().filter(|name| !IS_LOADER(name)).filter_map(Name::office);
+        let mut loaded = names.iter().filter(|name| IS_LOADER(name)).filter_map(Name::office);
+        loaded.any(|office| !offices().any(|other| other.contains(office))) && !self.reads_everything()
     }
 
     /// True for the app, if it has no other name.

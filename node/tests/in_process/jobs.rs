@@ -77,6 +77,10 @@ async fn a_job_reaches_only_the_records_of_its_own_agency() {
         (&["gateway/32"], false, [true, false]),
         (&["gateway/41"], false, [false, true]),
         (&["bridge/32"], false, [false, false]),
+        (&["loader/32"], true, [false, false]),
+        (&["loader/320500"], true, [false, false]),
+        (&["loader/320100"], false, [false, false]),
+        (&["loader/32", "reader/11"], true, [false, false]),
         // The second name opens the methods, but not to the first one.
         (&["bridge/32", "reader/11"], false, [false, false]),
         (&["bridge/32", "gateway/41"], false, [false, true]),
@@ -114,6 +118,8 @@ async fn a_job_sends_and_forecasts_only_what_one_of_its_names_may() {
     for (names, may_pay) in [
         (&["gateway/32"][..], true),
         (&["gateway/41"], false),
+        (&["loader/32"], false),
+        (&["loader/320500"], false),
         (&["staff/32/li"], false),
         (&["staff/320500/li"], false),
         (&["reader/32", "gateway/41"], false),
@@ -130,6 +136,7 @@ async fn a_job_sends_and_forecasts_only_what_one_of_its_names_may() {
         (&["bridge/32"][..], &province, DebitReason::Returned, true),
         (&["bridge/32"], &province, DebitReason::Correction, false),
         (&["bridge/32"], &Caller::agency("320500"), DebitReason::Returned, false),
+        (&["loader/32"], &province, DebitReason::Returned, false),
         (&["bridge/41"], &province, DebitReason::Returned, false),
         (&["bridge/32", "staff/41/zhang"], &province, DebitReason::Correction, false),
         (&["gateway/32", "reader/32"], &province, DebitReason::Returned, false),
@@ -146,6 +153,45 @@ async fn a_job_sends_and_forecasts_only_what_one_of_its_names_may() {
     let reader = nation.client(&node, &["reader/32"]).acting_as(province);
     let sent = reader.call(debit(DebitReason::Returned)).send().await;
     assert!(matches!(sent, Err(Error::Rejected { reason: Some(Reason::MethodNotYours), .. })), "{sent:?}");
+    node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_loader_follows_the_money_and_its_own_transactions_but_no_payment() {
+    let nation = Nation::new();
+    let node = nation.formed().await;
+    pay_in_two_provinces(&nation, &node).await;
+    let last = node.state().applied().index();
+    for (names, sees_payments) in [
+        (&["loader/32"][..], false),
+        (&["loader/320500"], false),
+        (&["loader/32", "reader/11"], false),
+        (&["loader/320500", "reader/32"], true),
+    ] {
+        let client = nation.client(&node, names);
+        let mut feed = client.feed(Some(1));
+        let mut events = Vec::new();
+        while feed.next_index() <= Some(last) {
+            events.extend(feed.next().await.expect("a page").events);
+        }
+        let postings = events.iter().flat_map(|event| &event.postings);
+        let amounts: Vec<&str> = postings.map(|posting| posting.amount.as_str()).collect();
+        assert_eq!(amounts, ["100.00", "20.00", "20.00"], "{names:?}");
+        let events = format!("{events:?}");
+        for word in ["Settled", HOSPITAL, FOREIGN_HOSPITAL] {
+            assert_eq!(events.contains(word), sees_payments, "{names:?}: {events}");
+        }
+
+        let mut watch = client.watch(1).by_party().with_transactions().with_seals();
+        let mut entries = String::new();
+        while let Some(entry) = watch.next_until(last).await.expect("an entry") {
+            entries += &format!("{entry:?}");
+        }
+        assert!(entries.contains("EnrolPerson"), "{names:?}: {entries}");
+        for word in ["Settle", "CreditAccount"] {
+            assert_eq!(entries.contains(word), sees_payments, "{names:?}: {entries}");
+        }
+    }
     node.shutdown().await;
 }
 
@@ -198,6 +244,8 @@ fn a_province_issues_the_certificates_of_its_own_jobs_only() {
     for (text, is_accepted) in [
         ("gateway/32", true),
         ("bridge/32", true),
+        ("loader/320500", true),
+        ("loader/41", false),
         ("reader/320500", true),
         ("staff/32/li", true),
         ("gateway/41", false),

@@ -17,7 +17,7 @@ use std::path::{Path, PathBuf};
 use tonic::transport::Channel;
 
 /// One name of each kind. The node belongs to province 32.
-const NAMES: [&str; 19] = [
+const NAMES: [&str; 21] = [
     "national",
     "staff/national/li.na",
     "auditor",
@@ -26,11 +26,13 @@ const NAMES: [&str; 19] = [
     "reader/32",
     "gateway/32",
     "bridge/32",
+    "loader/32",
     "desk/32",
     "desk/national",
     "agency/320500",
     "staff/320500/li.na",
     "reader/320500",
+    "loader/320500",
     "institution/H32050000001",
     "platform",
     "operator",
@@ -106,6 +108,18 @@ fn examples() -> BTreeMap<String, Value> {
     let mut returned = examples["`debit_account`"].clone();
     returned["debit_account"]["reason"] = "DEBIT_REASON_RETURNED".into();
     examples.insert("`debit_account` (`DEBIT_REASON_RETURNED`)".into(), returned);
+    let mut credit = examples.remove("`book_credit`").expect("an example");
+    for (label, kind) in
+        [("", "CREDIT_KIND_INTEREST"), (" (`CREDIT_KIND_OPENING_BALANCE`)", "CREDIT_KIND_OPENING_BALANCE")]
+    {
+        credit["book_credit"]["kind"] = kind.into();
+        examples.insert(format!("`book_credit`{label}"), credit.clone());
+    }
+    let mut funding = examples.remove("`fund_quota`").expect("an example");
+    for (label, imported) in [("", false), (" (`imported`)", true)] {
+        funding["fund_quota"]["imported"] = imported.into();
+        examples.insert(format!("`fund_quota`{label}"), funding.clone());
+    }
     examples
 }
 

@@ -1,8 +1,8 @@
 //! Names for one job, which allow a part of what the name of their agency allows.
 
 use super::segment::{digits, is_person};
-use proto::v1::DebitReason;
 use proto::v1::transaction::Call;
+use proto::v1::{CreditKind, DebitReason};
 use std::fmt;
 
 /// The maximum length of a person in the name of a job.
@@ -48,6 +48,8 @@ pub enum Job {
     /// `desk/32` or `desk/national`: the service for clerks in a browser. It makes each call
     /// [on behalf of](crate::Client::on_behalf_of) a member of staff, and has no rights of its own.
     Desk(Office),
+    /// `loader/32` or `loader/320500`: loads the agency's exports, and compares its book with the ledger.
+    Loader(Office),
 }
 
 impl Office {
@@ -80,7 +82,10 @@ impl Job {
     pub fn office(&self) -> Office {
         match self {
             Job::Gateway(province) | Job::Bridge(province) => Office::Province(*province),
-            Job::Reader { office, .. } | Job::Staff { office, .. } | Job::Desk(office) => *office,
+            Job::Reader { office, .. }
+            | Job::Staff { office, .. }
+            | Job::Desk(office)
+            | Job::Loader(office) => *office,
         }
     }
 
@@ -96,6 +101,24 @@ impl Job {
                     | Call::SetCoverage(_)
                     | Call::ReleaseRelation(_)
             ),
+            (Job::Loader(_), Call::FundQuota(funding)) => funding.imported,
+            (Job::Loader(_), Call::SetCoverage(coverage)) => !coverage.covered,
+            (Job::Loader(_), Call::BookCredit(credit)) => credit.kind() == CreditKind::OpeningBalance,
+            (Job::Loader(_), call) => matches!(
+                call,
+                Call::EnrolPerson(_)
+                    | Call::SetInsuranceStatus(_)
+                    | Call::SetRetired(_)
+                    | Call::MoveWithinProvince(_)
+                    | Call::TerminateInsurance(_)
+                    | Call::RegisterDeath(_)
+                    | Call::DateDeath(_)
+                    | Call::ReplaceId(_)
+                    | Call::ImportRelation(_)
+                    | Call::ImportQuota(_)
+                    | Call::RegisterInstitution(_)
+                    | Call::ReportExport(_)
+            ),
             (Job::Reader { .. }, _) => false,
         }
     }
@@ -109,6 +132,7 @@ impl Job {
         match (kind, Office::parse(code)?, person.map(str::to_owned)) {
             ("gateway", Office::Province(province), None) => Some(Job::Gateway(province)),
             ("bridge", Office::Province(province), None) => Some(Job::Bridge(province)),
+            ("loader", office, None) if office != Office::National => Some(Job::Loader(office)),
             ("reader", office, person) if office != Office::National => Some(Job::Reader { office, person }),
             ("staff", office, Some(person)) => Some(Job::Staff { office, person }),
             ("desk", office @ (Office::National | Office::Province(_)), None) => Some(Job::Desk(office)),
@@ -146,6 +170,7 @@ impl fmt::Display for Job {
             Job::Reader { office, person: Some(person) } => write!(f, "reader/{office}/{person}"),
             Job::Staff { office, person } => write!(f, "staff/{office}/{person}"),
             Job::Desk(office) => write!(f, "desk/{office}"),
+            Job::Loader(office) => write!(f, "loader/{office}"),
         }
     }
 }

@@ -135,6 +135,7 @@ impl Purpose {
                 &|name| matches!(name, Name::National | Name::Auditor | Name::Province(_)),
                 &|name| is_personal(name) && name.office() == Some(Office::National),
                 &|name| is_personal(name) && matches!(name.office(), Some(Office::Province(_))),
+                &|name| matches!(name, Name::Job(Job::Loader(_))),
             ]),
             Purpose::Read => rank(&[
                 &|name| *name == Name::Auditor || name.office() == Some(Office::National),

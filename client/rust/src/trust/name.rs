@@ -97,6 +97,7 @@ impl Name {
             (Name::National | Name::Province(_) | Name::Agency(_), _)
             | (Name::Job(Job::Gateway(_)), Caller::Institution(_))
             | (Name::Job(Job::Bridge(_)), Caller::Province(_))
+            | (Name::Job(Job::Loader(_)), Caller::Province(_) | Caller::Agency(_))
             | (
                 Name::Job(Job::Staff { .. } | Job::Desk(_)),
                 Caller::National | Caller::Province(_) | Caller::Agency(_),
@@ -132,7 +133,7 @@ impl FromStr for Name {
     fn from_str(text: &str) -> Result<Name, String> {
         parse(text).ok_or_else(|| {
             format!(
-                "{text:?} is not a name; names are national, province/32, agency/320500, institution/H41010000001, platform, auditor, operator, operator/32, node/32000001, gateway/32, bridge/32, desk/32, reader/320500, staff/320500/li.na (a person has at most 32 characters, and is no identity number)"
+                "{text:?} is not a name; names are national, province/32, agency/320500, institution/H41010000001, platform, auditor, operator, operator/32, node/32000001, gateway/32, bridge/32, loader/32, desk/32, reader/320500, staff/320500/li.na (a person has at most 32 characters, and is no identity number)"
             )
         })
     }
@@ -190,6 +191,8 @@ mod tests {
             "node/32000001",
             "gateway/32",
             "bridge/32",
+            "loader/32",
+            "loader/320500",
             "desk/32",
             "desk/national",
             "reader/32",
