@@ -24,6 +24,10 @@ pub struct KeyArgs {
 }
 
 impl KeyArgs {
+    pub fn path(&self) -> Option<&Path> {
+        self.person_key.as_deref()
+    }
+
     /// Reads the key if one is given.
     pub fn read(&self) -> Result<Option<PersonKey>, CliError> {
         self.person_key.as_deref().map(read_key).transpose()

@@ -2,6 +2,7 @@
 //! the work.
 
 mod conflicts;
+mod daily;
 mod update;
 
 use super::interrupted;
@@ -62,6 +63,8 @@ pub enum LoadCommand {
         #[command(flatten)]
         args: LoadArgs,
     },
+    /// Loads the daily exports that are put into a folder, and then compares the book. Run it every few minutes
+    Daily(daily::DailyArgs),
     /// Decides the conflicts and disputed deaths that an update has listed, as the national agency
     Conflicts(conflicts::ConflictsArgs),
 }
@@ -173,6 +176,7 @@ pub async fn run(command: LoadCommand) -> Result<Exit, CliError> {
         LoadCommand::Institutions { args } => {
             load::<InstitutionRow>(&LoadArgs { restart: true, ..args }, Options::default()).await
         }
+        LoadCommand::Daily(args) => daily::run(&args).await,
         LoadCommand::Conflicts(args) => conflicts::run(&args).await,
         LoadCommand::Balances { args, sum, allow_credited } => {
             load::<BalanceRow>(&args, Options { sum, allow_credited, ..Options::default() }).await

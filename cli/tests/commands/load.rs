@@ -1,6 +1,7 @@
 //! `gongji load`, as a province's engineer uses it.
 
 mod again;
+mod daily;
 mod former;
 mod institutions;
 mod insured_twice;

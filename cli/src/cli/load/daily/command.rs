@@ -1,0 +1,161 @@
+//! Runs the command for one export in a process of its own, and judges how it has ended.
+
+use super::export::{Export, is_complete, is_list};
+use crate::cli_error::{CliError, Exit};
+use client::v1::ExportTable;
+use files::io_error;
+use load::Scope;
+use operator::connect::Nodes;
+use serde::Deserialize;
+use std::ffi::OsString;
+use std::fs::{self, File};
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+use std::process::{Output, Stdio};
+use tokio::process::Command;
+
+/// The flags that a marker may have. The command itself checks their values.
+const MARKER_FLAGS: [&str; 4] = ["--count", "--max-ended", "--allow-odd-numbers", "--as-of"];
+
+/// The exit codes of a command that would end in the same way with this file again.
+const FAULTS_OF_THE_FILE: [Exit; 5] = [Exit::Bug, Exit::Usage, Exit::Refused, Exit::NotFound, Exit::Differs];
+/// The other ones that a command may have.
+const FAULTS_AROUND_IT: [Exit; 5] =
+    [Exit::Unreachable, Exit::Unknown, Exit::NotAllowed, Exit::WrongCluster, Exit::Interrupted];
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Verdict {
+    Loaded {
+        rows: u64,
+        rejected: u64,
+    },
+    /// The book has what the ledger has.
+    Agrees,
+    /// The export's report has the reason.
+    Failed,
+}
+
+/// The part of a load's JSON that the job needs.
+#[derive(Deserialize)]
+struct Counts {
+    file: Count,
+    rejected: Count,
+}
+
+#[derive(Deserialize)]
+struct Count {
+    rows: u64,
+}
+
+/// What the commands for all exports have in common.
+pub struct Loader {
+    program: PathBuf,
+    flags: Vec<OsString>,
+    known_only: bool,
+}
+
+/// The words of a marker. None if it has anything but its flags and their numbers.
+fn marker_flags(marker: &Path) -> Option<Vec<String>> {
+    let text = runtime::text::read_unicode(marker).ok()?;
+    let words: Vec<String> = text.replace('=', " ").split_whitespace().map(str::to_owned).collect();
+    let is_flag = |word: &String| MARKER_FLAGS.contains(&word.as_str());
+    // A number of more digits may be an identity number, which an error would repeat.
+    let is_number = |word: &String| word.len() < 15 && word.parse::<u64>().is_ok();
+    (words.first().is_none_or(is_flag) && words.iter().all(|word| is_flag(word) || is_number(word)))
+        .then_some(words)
+}
+
+impl Loader {
+    pub fn new(
+        nodes: &Nodes,
+        scope: &Scope,
+        key: Option<&Path>,
+        known_only: bool,
+    ) -> Result<Loader, CliError> {
+        let program =
+            std::env::current_exe().map_err(|error| io_error("read", Path::new("gongji"), &error))?;
+        let addresses = nodes.addresses.join(",");
+        let scope_flag = if scope.is_province() { "--province" } else { "--area" };
+        let language = if i18n::is_chinese() { "zh" } else { "en" };
+        let flags = ["--addr", &addresses, scope_flag, &scope.code, "--lang", language];
+        let mut flags = flags.map(OsString::from).to_vec();
+        for (flag, path) in [("--certs", nodes.certs.as_deref()), ("--person-key", key)] {
+            flags.extend(path.into_iter().flat_map(|path| [flag.into(), path.into()]));
+        }
+        Ok(Loader { program, flags, known_only })
+    }
+
+    /// Loads or compares an export, and writes its report. An error is no fault of the file.
+    pub async fn load(&self, export: &Export, lock: File) -> Result<Verdict, CliError> {
+        let path = export.report();
+        let unwritten = |error: io::Error| io_error("write", &path, &error);
+        let report = File::create(&path).map_err(unwritten)?;
+        let marker = export.marker();
+        let fail = |reason: String| {
+            eprintln!("{reason}");
+            writeln!(&report, "{reason}").map(|()| Verdict::Failed).map_err(unwritten)
+        };
+        let name = export.name.display();
+        if !is_complete(&export.file(), &marker) {
+            return fail(tr!("{name} was written after its marker; nothing was sent", name));
+        }
+        let Some(flags) = marker_flags(&marker) else {
+            let allowed = MARKER_FLAGS.join(", ");
+            return fail(tr!(
+                "the marker of {name} must be readable, and may only have {allowed}; nothing was sent",
+                name,
+                allowed
+            ));
+        };
+
+        let output = self.run(export, &flags, lock, &report).await.map_err(unwritten)?;
+        // The differences of a book name persons, so they stay out of the log.
+        if export.table != ExportTable::Book {
+            eprint!("{}", String::from_utf8_lossy(&fs::read(&path).map_err(unwritten)?));
+        }
+        let among = |exits: &[Exit]| {
+            exits.iter().copied().find(|exit| output.status.code() == Some(exit.code().into()))
+        };
+        let counts =
+            among(&[Exit::Done, Exit::Refused]).and_then(|_| serde_json::from_slice(&output.stdout).ok());
+        let Some(Counts { file: Count { rows }, rejected: Count { rows: rejected } }) = counts else {
+            if export.table == ExportTable::Book && output.status.success() {
+                return Ok(Verdict::Agrees);
+            }
+            if among(&FAULTS_OF_THE_FILE).is_some() {
+                return Ok(Verdict::Failed);
+            }
+            let exit = among(&FAULTS_AROUND_IT).unwrap_or(Exit::InputOutput);
+            return Err(CliError::new(exit, tr!("{name} is not finished, and waits for the next run", name))
+                .because(output.status)
+                .next(format!("cat {}", path.display())));
+        };
+        // A list of rejected rows is expected to have bad ones.
+        if rejected * 2 > rows && !is_list(&export.name) {
+            return fail(tr!("{rejected} of {rows} rows were rejected", rejected, rows));
+        }
+        Ok(Verdict::Loaded { rows, rejected })
+    }
+
+    /// Runs the command. Its messages go to the report, and so do the differences of a book.
+    async fn run(
+        &self,
+        export: &Export,
+        marker_flags: &[String],
+        lock: File,
+        report: &File,
+    ) -> io::Result<Output> {
+        let mut command = Command::new(&self.program);
+        command.stdin(lock).stdout(Stdio::piped()).stderr(report.try_clone()?);
+        match export.table {
+            ExportTable::Book => {
+                command.args(["accounts", "compare", "--theirs"]).stdout(report.try_clone()?)
+            }
+            ExportTable::Institutions => command.args(["load", "institutions", "--output", "json"]),
+            _ => command
+                .args(["load", "persons", "--update", "--output", "json"])
+                .args(self.known_only.then_some("--known-only")),
+        };
+        command.arg(export.file()).args(&self.flags).args(marker_flags).spawn()?.wait_with_output().await
+    }
+}

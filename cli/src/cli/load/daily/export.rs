@@ -1,0 +1,97 @@
+//! An export that the job has taken. It has a folder of its own, which is named by that time and by the file.
+
+use client::v1::ExportTable;
+use files::with_suffix;
+use ledger::Stamp;
+use operator::show::format_stamp;
+use std::ffi::{OsStr, OsString};
+use std::os::unix::ffi::OsStrExt;
+use std::path::{Path, PathBuf};
+use std::time::{SystemTime, UNIX_EPOCH};
+
+/// The end of the name of the file that says that an export is complete.
+pub const MARKER_SUFFIX: &str = ".ok";
+/// The beginnings of the names of exports.
+const TABLES: [(&str, ExportTable); 3] = [
+    ("persons", ExportTable::Persons),
+    ("institutions", ExportTable::Institutions),
+    ("book", ExportTable::Book),
+];
+/// The form of the time in the name of a folder.
+const TIME_EXAMPLE: &str = "20270105T020000.000-";
+/// The longest name of an export, in bytes. The names of its folder and of its lists are longer.
+pub const MAX_NAME_BYTES: usize = 200;
+
+/// The table whose export has this name.
+pub fn table_of(name: &OsStr) -> Option<ExportTable> {
+    TABLES
+        .into_iter()
+        .find(|(prefix, _)| name.as_bytes().starts_with(prefix.as_bytes()))
+        .map(|(_, table)| table)
+}
+
+/// The beginning of a folder's name. It sorts like the time.
+pub fn format_time(time: SystemTime) -> String {
+    let since_epoch = time.duration_since(UNIX_EPOCH).unwrap_or_default();
+    let text = format_stamp(Stamp(since_epoch.as_millis() as u64)).replace(['-', ':'], "");
+    format!("{}-", &text[..TIME_EXAMPLE.len() - 1])
+}
+
+pub fn modified(path: &Path) -> Option<SystemTime> {
+    path.symlink_metadata().and_then(|metadata| metadata.modified()).ok()
+}
+
+/// True if a marker was written after its file. An older one is left from an earlier file of that name.
+pub fn is_complete(file: &Path, marker: &Path) -> bool {
+    marker.is_file() && modified(file).zip(modified(marker)).is_some_and(|(file, marker)| file <= marker)
+}
+
+pub struct Export {
+    pub folder: PathBuf,
+    /// The time at which the job has taken it, from [`format_time`].
+    pub taken: String,
+    /// The name of its file.
+    pub name: OsString,
+    pub table: ExportTable,
+}
+
+impl Export {
+    /// Reads the name of a folder. None if the job has not made it.
+    pub fn at(folder: PathBuf) -> Option<Export> {
+        let (taken, name) = folder.file_name()?.as_bytes().split_at_checked(TIME_EXAMPLE.len())?;
+        let taken = str::from_utf8(taken).ok()?.to_owned();
+        let form = |time: &str| time.replace(|letter: char| letter.is_ascii_digit(), "0");
+        let name = OsStr::from_bytes(name).to_owned();
+        let table = table_of(&name)?;
+        (form(&taken) == form(TIME_EXAMPLE)).then_some(Export { folder, taken, name, table })
+    }
+
+    pub fn file(&self) -> PathBuf {
+        self.folder.join(&self.name)
+    }
+
+    pub fn marker(&self) -> PathBuf {
+        with_suffix(&self.file(), MARKER_SUFFIX)
+    }
+
+    /// The file with the messages of its command.
+    pub fn report(&self) -> PathBuf {
+        self.folder.join("report.txt")
+    }
+
+    /// True if a file in its folder is a list that its load has written for people.
+    pub fn has_list(&self, name: &OsStr) -> bool {
+        is_list(name) && !name.as_bytes().starts_with(self.name.as_bytes())
+    }
+
+    /// True if its success makes up for the failure of another export.
+    pub fn replaces(&self, failed: &Export) -> bool {
+        let are_books = self.table == ExportTable::Book && failed.table == ExportTable::Book;
+        self.taken > failed.taken && (are_books || self.name == failed.name)
+    }
+}
+
+/// True for the name of a list of rejected rows, conflicts or waiting rows.
+pub fn is_list(name: &OsStr) -> bool {
+    [".rejects", ".conflicts", ".waiting"].iter().any(|word| name.to_string_lossy().contains(word))
+}

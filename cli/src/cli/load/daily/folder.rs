@@ -1,0 +1,218 @@
+//! The folder of the daily job. An export arrives in it, and moves through `pending` to `loaded` or `failed`. Its lists move to
+//! `review`. Each step is a rename, and the next run finishes what a killed one has begun.
+
+use super::export::{Export, MARKER_SUFFIX, MAX_NAME_BYTES, format_time, is_complete, modified, table_of};
+use crate::cli_error::CliError;
+use client::v1::ExportTable;
+use files::{io_error, with_suffix};
+use node::host::clock::time_of_day;
+use std::ffi::{OsStr, OsString};
+use std::fs::{self, DirBuilder, File, Permissions, TryLockError};
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, PermissionsExt};
+use std::path::{Path, PathBuf};
+use std::time::{Duration, UNIX_EPOCH};
+
+const PENDING: &str = "pending";
+const LOADED: &str = "loaded";
+const FAILED: &str = "failed";
+const REVIEW: &str = "review";
+const LOCK: &str = ".lock";
+/// The names that are no exports. The last one is there if the folder has a disk of its own.
+const OWN_NAMES: [&str; 6] = [PENDING, LOADED, FAILED, REVIEW, LOCK, "lost+found"];
+
+/// The mode of the job's own folders. Their files have identity numbers, and whatever mode their sender has given them.
+const PRIVATE: u32 = 0o700;
+/// The bits of a mode that allow other users anything.
+const OTHERS: u32 = 0o007;
+
+/// A file that needs a person.
+pub struct Problem {
+    /// The table whose alert it raises.
+    pub table: ExportTable,
+    pub text: String,
+}
+
+/// The folder, while no other run uses it.
+pub struct Folder {
+    path: PathBuf,
+    lock: File,
+}
+
+fn make_private(path: &Path) -> Result<(), CliError> {
+    let made = DirBuilder::new().recursive(true).mode(PRIVATE).create(path);
+    made.and_then(|()| fs::set_permissions(path, Permissions::from_mode(PRIVATE)))
+        .map_err(|error| io_error("write", path, &error))
+}
+
+fn rename(from: &Path, to: &Path) -> Result<(), CliError> {
+    fs::rename(from, to).map_err(|error| io_error("write", from, &error))
+}
+
+fn remove(folder: &Path) -> Result<(), CliError> {
+    fs::remove_dir_all(folder).map_err(|error| io_error("write", folder, &error))
+}
+
+/// The names in a folder, in their order.
+fn names(folder: &Path) -> Result<Vec<OsString>, CliError> {
+    let names =
+        fs::read_dir(folder).and_then(|entries| entries.map(|entry| Ok(entry?.file_name())).collect());
+    let mut names: Vec<OsString> = names.map_err(|error| io_error("read", folder, &error))?;
+    names.sort();
+    Ok(names)
+}
+
+fn is_file(path: &Path) -> bool {
+    path.symlink_metadata().is_ok_and(|metadata| metadata.is_file())
+}
+
+/// True if a file has not changed for some time. Unlike the time of its contents, no sender can set this one.
+fn has_rested(path: &Path, time: Duration) -> bool {
+    let changed = |metadata: fs::Metadata| UNIX_EPOCH + Duration::from_secs(metadata.ctime().unsigned_abs());
+    path.symlink_metadata().is_ok_and(|metadata| changed(metadata) + time <= time_of_day())
+}
+
+impl Folder {
+    pub fn open(path: &Path) -> Result<Folder, CliError> {
+        runtime::require_owner(path)?;
+        let path = fs::canonicalize(path).map_err(|error| io_error("read", path, &error))?;
+        let place = path.display();
+        if path.metadata().is_ok_and(|metadata| metadata.is_dir() && metadata.mode() & OTHERS != 0) {
+            let error = CliError::usage(tr!("the folder {place} is open to other users", place));
+            return Err(error.next(format!("chmod o= {place}")));
+        }
+
+        let lock_path = path.join(LOCK);
+        let lock = File::options().read(true).append(true).create(true).mode(0o600).open(&lock_path);
+        let lock = lock.map_err(|error| io_error("write", &lock_path, &error))?;
+        lock.try_lock().map_err(|error| match error {
+            TryLockError::WouldBlock => {
+                CliError::usage(tr!("{place} is being loaded by another gongji load", place))
+                    .next(tr!("wait for it: fuser -v {place}", lock_path.display()))
+            }
+            TryLockError::Error(error) => io_error("write", &lock_path, &error),
+        })?;
+        for name in [PENDING, LOADED, FAILED, REVIEW] {
+            make_private(&path.join(name))?;
+        }
+        Ok(Folder { path, lock })
+    }
+
+    /// The lock, for a child process. If the job is killed, no other run begins before that child has ended.
+    pub fn share_lock(&self) -> Result<File, CliError> {
+        self.lock.try_clone().map_err(|error| io_error("read", &self.path.join(LOCK), &error))
+    }
+
+    fn exports(&self, stage: &str) -> Result<Vec<Export>, CliError> {
+        let folder = self.path.join(stage);
+        Ok(names(&folder)?.into_iter().filter_map(|name| Export::at(folder.join(name))).collect())
+    }
+
+    /// Deletes the exports that are done with and were taken too long ago.
+    pub fn prune(&self, keep: Duration) -> Result<(), CliError> {
+        let oldest = format_time(time_of_day() - keep);
+        for stage in [LOADED, FAILED, REVIEW] {
+            for export in self.exports(stage)?.iter().filter(|export| export.taken < oldest) {
+                remove(&export.folder)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Moves each complete export to `pending`. Returns the files that will not be taken unless somebody acts.
+    pub fn take_exports(&self, max_wait: Duration) -> Result<Vec<Problem>, CliError> {
+        for export in self.exports(PENDING)?.iter().filter(|export| !is_file(&export.file())) {
+            self.take_file(export)?;
+        }
+        let mut problems = Vec::new();
+        let mut names = names(&self.path)?;
+        names.retain(|name| !OWN_NAMES.iter().any(|own| name == own));
+        for name in &names {
+            let path = self.path.join(name);
+            let marker = with_suffix(&path, MARKER_SUFFIX);
+            let table = table_of(name);
+            let shown = name.display();
+            let text = if let Some(file) = name.as_bytes().strip_suffix(MARKER_SUFFIX.as_bytes()) {
+                if names.iter().any(|name| name.as_bytes() == file) || !has_rested(&path, max_wait) {
+                    continue;
+                }
+                tr!("the marker {} has no file", shown)
+            } else if !is_complete(&path, &marker) {
+                let text = if marker.exists() {
+                    tr!("the marker {}.ok is older than its file, and must be written again", shown)
+                } else {
+                    tr!("{} waits for {}.ok", shown, shown)
+                };
+                if !has_rested(&path, max_wait) {
+                    eprintln!("{text}");
+                    continue;
+                }
+                text
+            } else if table.is_some() && is_file(&path) && name.len() <= MAX_NAME_BYTES {
+                self.take(name, &marker)?;
+                continue;
+            } else {
+                tr!(
+                    "{} is no export, which is a file with a short name that begins with persons, institutions or book",
+                    shown
+                )
+            };
+            // A file of unknown contents may have deaths, which matter most.
+            problems.push(Problem { table: table.unwrap_or(ExportTable::Persons), text });
+        }
+        Ok(problems)
+    }
+
+    /// Takes the marker first, so that none is ever left without its file.
+    fn take(&self, name: &OsStr, marker: &Path) -> Result<(), CliError> {
+        let mut folder = OsString::from(format_time(time_of_day()));
+        folder.push(name);
+        let export = Export::at(self.path.join(PENDING).join(folder)).expect("it has the name of an export");
+        make_private(&export.folder)?;
+        rename(marker, &export.marker())?;
+        self.take_file(&export)
+    }
+
+    /// Moves a file to its marker. If it has been written since, it waits for a new one.
+    fn take_file(&self, export: &Export) -> Result<(), CliError> {
+        let file = self.path.join(&export.name);
+        if is_complete(&file, &export.marker()) {
+            rename(&file, &export.file())
+        } else {
+            remove(&export.folder)
+        }
+    }
+
+    /// The exports that wait for their load, oldest first. Those of the book come last.
+    pub fn pending(&self) -> Result<Vec<Export>, CliError> {
+        let mut exports = self.exports(PENDING)?;
+        exports.sort_by_cached_key(|export| (export.table == ExportTable::Book, modified(&export.file())));
+        Ok(exports)
+    }
+
+    /// Moves an export out of `pending`. Returns the new paths of its lists.
+    pub fn put_away(&self, export: &Export, has_failed: bool) -> Result<Vec<PathBuf>, CliError> {
+        let in_stage = |stage| self.path.join(stage).join(export.folder.file_name().unwrap_or_default());
+        let mut lists = Vec::new();
+        for name in names(&export.folder)?.iter().filter(|name| export.has_list(name)) {
+            make_private(&in_stage(REVIEW))?;
+            let list = in_stage(REVIEW).join(name);
+            rename(&export.folder.join(name), &list)?;
+            lists.push(list);
+        }
+        rename(&export.folder, &in_stage(if has_failed { FAILED } else { LOADED }))?;
+        Ok(lists)
+    }
+
+    /// The failed exports that nobody has taken out or made up for.
+    pub fn failures(&self) -> Result<Vec<Problem>, CliError> {
+        let loaded = self.exports(LOADED)?;
+        let mut failed = self.exports(FAILED)?;
+        failed.retain(|failed| is_file(&failed.file()) && !loaded.iter().any(|later| later.replaces(failed)));
+        let problem = |export: &Export| Problem {
+            table: export.table,
+            text: tr!("{} has failed: {} says why", export.name.display(), export.report().display()),
+        };
+        Ok(failed.iter().map(problem).collect())
+    }
+}
