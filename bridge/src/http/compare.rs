@@ -27,6 +27,9 @@ use tokio::time::sleep;
 /// that gets further with the accounts that had no answer does not count.
 const ROUNDS: u32 = 5;
 const ROUND_INTERVAL: Duration = Duration::from_secs(1);
+/// The cause for an account whose quotas the book has not frozen, if the ledger knows that. They pay nothing, so no money is at
+/// risk, and the donor may take months to cover them. Such an account must not hide new differences behind a daily failure.
+const UNCOVERED: &str = "UNCOVERED";
 const HEADER: &str = "person,cause,book_frozen,ledger_frozen,book_spent,ledger_spent";
 
 /// True if the book shows a target. It may or may not have frozen money for the application.
@@ -36,8 +39,15 @@ fn shows(figures: &Figures, target: &Target) -> bool {
     figures.spent == target.spent && (figures.frozen == target.total || figures.frozen == with_application)
 }
 
-/// The line about an account that differs. None if it agrees.
-fn difference(store: &mut Store, reading: &Reading) -> Result<Option<String>> {
+/// An account that does not show the ledger's figures.
+struct Difference {
+    cause: String,
+    /// Its row of csv.
+    line: String,
+}
+
+/// None if the account agrees.
+fn difference(store: &mut Store, reading: &Reading) -> Result<Option<Difference>> {
     let person = &reading.owner.ids[0];
     let tables = store.tables()?;
     // The person has got another id meanwhile. The next comparison finds the account there.
@@ -57,6 +67,7 @@ fn difference(store: &mut Store, reading: &Reading) -> Result<Option<String>> {
             Ok(_) if targets.iter().any(|target| shows(&reported.figures, target)) => return Ok(None),
             Ok(_) if reported.figures.is_new() && account.spent != 0 => Obstacle::NewAccount.to_string(),
             Ok(_) if reported.figures.spent != account.spent => "SPENT_DIFFERS".into(),
+            Ok(_) if account.is_uncovered && reported.figures.frozen < account.total => UNCOVERED.into(),
             Ok(_) => "FROZEN_DIFFERS".into(),
         },
     };
@@ -65,7 +76,8 @@ fn difference(store: &mut Store, reading: &Reading) -> Result<Option<String>> {
     let book_spent = figures.map_or_else(String::new, |figures| format_signed(figures.spent));
     let ledger_frozen = format_signed(account.total);
     let ledger_spent = format_signed(account.spent);
-    Ok(Some(format!("{person},{cause},{book_frozen},{ledger_frozen},{book_spent},{ledger_spent}")))
+    let line = format!("{person},{cause},{book_frozen},{ledger_frozen},{book_spent},{ledger_spent}");
+    Ok(Some(Difference { cause, line }))
 }
 
 /// Applies the feed up to the ledger's present index.
@@ -95,6 +107,14 @@ struct Tally {
     asked: usize,
     differing: usize,
     unread: usize,
+    uncovered: usize,
+}
+
+impl Tally {
+    /// The accounts that get a row.
+    fn named(&self) -> usize {
+        self.differing + self.unread + self.uncovered
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -126,19 +146,21 @@ async fn compare_round(
         // The feed is read after the book, so it has every event that the book has booked.
         read_feed(bridge, store, feed).await?;
         for reading in &readings {
-            let line = difference(store, reading)?;
+            let difference = difference(store, reading)?;
             let person = &reading.owner.ids[0];
             let mut tables = store.tables()?;
             if let Some(mut record) = tables.get(person)? {
-                record.trouble = line.is_some().then_some(Trouble::Refused);
+                record.trouble = difference.is_some().then_some(Trouble::Refused);
                 tables.set(person, Some(&record))?;
             }
-            let Some(line) = line else { continue };
+            let Some(Difference { cause, line }) = difference else { continue };
             if round == Round::Last {
-                print(if tally.differing + tally.unread == 0 { format!("{HEADER}\n{line}") } else { line });
+                print(if tally.named() == 0 { format!("{HEADER}\n{line}") } else { line });
             }
             if reading.reported == Err(Obstacle::Delayed) {
                 tally.unread += 1;
+            } else if cause == UNCOVERED {
+                tally.uncovered += 1;
             } else {
                 tally.differing += 1;
             }
@@ -148,7 +170,7 @@ async fn compare_round(
     Ok(tally)
 }
 
-/// Prints a row of csv for each account that differs or cannot be read. Returns the summary if there is none.
+/// Prints a row of csv for each account that differs or cannot be read. Returns the summary if all of them are only uncovered.
 pub async fn compare(bridge: &Bridge, print: impl Fn(String)) -> Result<String> {
     bridge.book.probe().await?;
     let store = &mut Store::temporary()?;
@@ -161,7 +183,7 @@ pub async fn compare(bridge: &Bridge, print: impl Fn(String)) -> Result<String> 
     let accounts = tally.asked;
     let mut least_unread = tally.unread;
     let mut counted = 1;
-    while tally.differing + tally.unread > 0 && counted < ROUNDS {
+    while tally.named() > 0 && counted < ROUNDS {
         sleep(ROUND_INTERVAL).await;
         let round = if counted + 1 == ROUNDS { Round::Last } else { Round::Further };
         tally = compare_round(bridge, store, &mut feed, round, &print).await?;
@@ -169,7 +191,7 @@ pub async fn compare(bridge: &Bridge, print: impl Fn(String)) -> Result<String> 
         least_unread = least_unread.min(tally.unread);
     }
 
-    let Tally { differing, unread, .. } = tally;
+    let Tally { differing, unread, uncovered, .. } = tally;
     let not_read =
         message!("the book has not answered for {unread} of {accounts} accounts", unread, accounts);
     let differ = BridgeError::new(
@@ -177,6 +199,14 @@ pub async fn compare(bridge: &Bridge, print: impl Fn(String)) -> Result<String> 
         message!("{differing} of {accounts} accounts differ", differing, accounts),
     );
     let error = match (differing, unread) {
+        (0, 0) if uncovered > 0 => {
+            return Ok(tr!(
+                "the books agree, but the book has not frozen the quotas of {uncovered} of {accounts} accounts, so they do not pay\n  \
+                 try: correct each account's balance, area, floor or block, or end the donor's relations: docs/bridge-repair.md",
+                uncovered,
+                accounts
+            ));
+        }
         (0, 0) => {
             return Ok(tr!(
                 "the books agree in what is frozen and spent: {accounts} accounts, with {frozen} yuan frozen at index {index}",
