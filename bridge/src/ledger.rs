@@ -3,8 +3,8 @@
 use crate::error::{BridgeError, Exit, Result};
 use crate::settings::Settings;
 use client::trust::{Job, Name, Purpose};
-use client::v1::{AccountKeepingVersion, FeedEvent};
-use client::{Caller, Client, Error, Keyring};
+use client::v1::{AccountKeepingVersion, ExportTable, FeedEvent, ReportExport};
+use client::{Caller, Client, Error, Keyring, Outcome};
 use i18n::{message, tr};
 use runtime::describe_client_error;
 use std::path::Path;
@@ -15,6 +15,8 @@ use tonic::Code;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 /// The timeout of a query, with its attempts at several nodes.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(6);
+/// The rule level from which the ledger notes comparisons. Older nodes would take the report for one about persons.
+const COMPARISON_LEVEL: u32 = 10;
 
 /// The nodes of the settings.
 #[derive(Clone, Debug)]
@@ -55,6 +57,7 @@ pub struct NodeInfo {
     pub cluster: String,
     /// The time by the leader's clock.
     pub time: SystemTime,
+    pub rule_level: u32,
 }
 
 impl LedgerStatus {
@@ -162,7 +165,12 @@ impl Ledger {
         for _ in 0..=self.node_count {
             let info = client.server_info().await.map_err(ledger_error)?;
             if !info.ledger.is_empty() {
-                return Ok(NodeInfo { ledger: info.ledger, cluster: info.cluster, time: time_of(info.time) });
+                return Ok(NodeInfo {
+                    ledger: info.ledger,
+                    cluster: info.cluster,
+                    time: time_of(info.time),
+                    rule_level: info.rule_level,
+                });
             }
             // A query passes over a node that has no ledger yet.
             client.province(&self.province).await.map_err(ledger_error)?;
@@ -173,7 +181,7 @@ impl Ledger {
     /// Reads the ledger's index, and the keeper of the accounts.
     pub async fn status(&self) -> Result<LedgerStatus> {
         // The time is read first, so the answer has every version that was in force then.
-        let NodeInfo { ledger, cluster, time } = self.identify().await?;
+        let NodeInfo { ledger, cluster, time, .. } = self.identify().await?;
         let at = Instant::now();
         let read = self.client.within(QUERY_TIMEOUT).province(&self.province).await.map_err(ledger_error)?;
         Ok(LedgerStatus {
@@ -184,6 +192,23 @@ impl Ledger {
             at,
             changes: changes(&read.value.keeping_versions),
         })
+    }
+
+    /// Tells the ledger how a comparison of the book has ended (rule `person-export`).
+    pub async fn report_comparison(&self, failed: bool) -> Result<()> {
+        let NodeInfo { time, rule_level, .. } = self.identify().await?;
+        if rule_level < COMPARISON_LEVEL {
+            return Ok(());
+        }
+        let table = ExportTable::Book.into();
+        let report = ReportExport { written_at: Some(time.into()), digest: None, table, failed };
+        match self.client.call(report).send().await.map_err(ledger_error)? {
+            Outcome::Done(_) | Outcome::Reversed { .. } => Ok(()),
+            Outcome::Refused(refused) => Err(BridgeError::new(Exit::WrongState, refused.text().en)),
+            Outcome::Unknown(_) => {
+                Err(BridgeError::new(Exit::Unreachable, message!("the outcome is unknown")))
+            }
+        }
     }
 
     /// The first event from an index on, unless there is none up to `last`.

@@ -9,8 +9,10 @@ use bridge::http::book::Answer;
 use bridge::http::version::Version;
 use bridge::settings::Settings;
 use client::Caller;
+use client::v1::cluster_client::ClusterClient;
 use client::v1::transaction::Call;
 use client::v1::{ApplicationState, DeclineReason, Insurance, ReplaceId, TerminateInsurance, Termination};
+use client::v1::{ExportTable, StatusRequest};
 use std::fs;
 use std::time::{Duration, SystemTime};
 use workload::Family;
@@ -157,6 +159,28 @@ fn compare_names_an_account_that_was_booked_from_higher_indexes() {
         }
         // Its figures agree, but no later payment would be booked.
         province.expect(&["compare"], 8, ",AHEAD_OF_LEDGER,400.00,400.00,").await;
+    });
+}
+
+#[test]
+fn the_ledger_learns_how_each_comparison_has_ended() {
+    run(async |seed| {
+        let (nation, province, families) = taken_over(seed, 1).await;
+        let mut cluster = ClusterClient::new(nation.everybody.client.operating().channel());
+        let mut has_failed = async || {
+            let status = cluster.status(StatusRequest::default()).await.expect("a status").into_inner();
+            let book = status.exports.into_iter().find(|export| export.table() == ExportTable::Book);
+            book.expect("a report").failed_at.is_some()
+        };
+        province.expect(&["compare"], 0, "the books agree").await;
+        assert!(!has_failed().await);
+        nation.everybody.pay(&families[0], 100).await;
+        province.expect(&["compare"], 8, "SPENT_DIFFERS").await;
+        assert!(has_failed().await);
+        let _bridge = province.run().await;
+        province.await_balance(&families[0].donor, 99_900, 39_900).await;
+        province.expect(&["compare"], 0, "the books agree").await;
+        assert!(!has_failed().await);
     });
 }
 

@@ -32,6 +32,7 @@ pub mod version;
 use crate::arguments::Command;
 use crate::error::{BridgeError, Exit, Result};
 use crate::examination::TestAccount;
+use crate::ledger::Ledger;
 use crate::service::{self, print};
 use crate::settings::{BookSettings, Settings};
 use adjustment::Balances;
@@ -75,7 +76,15 @@ pub async fn execute(settings: &Settings, book: &BookSettings, command: Command)
             service::start(settings, &bridge.monitor).await?;
             bridge.follow(&mut store, service::TICK_INTERVAL).await?;
         }
-        Command::Compare => print(compare::compare(&bridge()?, print).await?),
+        Command::Compare => {
+            let result = async { compare::compare(&bridge()?, print).await.map(print) }.await;
+            let reported = async { Ledger::open(settings)?.report_comparison(result.is_err()).await }.await;
+            // The exit code stays that of the comparison. Reports that stay away raise an alert of their own.
+            if let Err(error) = reported {
+                tracing::warn!(cause = error.for_log().summary(), "the ledger was not told of the result");
+            }
+            result?;
+        }
         Command::HandBack => print(changeover::hand_back(&bridge()?).await?),
         Command::Leave { .. } => print(changeover::leave(&bridge()?).await?),
     }
