@@ -25,7 +25,8 @@ Gongji (共济) is a replicated ledger for the mutual aid of medical-insurance
 personal accounts across China's provinces. This package runs the node of a
 province, and has all commands for its operators, auditors and finance staff.
 It also has the bridge to a province's own book of personal accounts,
-the gateway for hospitals, and the desk for clerks.
+the job that loads its daily exports, the gateway for hospitals,
+and the desk for clerks.
 
 %install
 cp -a '%{tree}/etc' '%{tree}/usr' '%{buildroot}'

@@ -40,7 +40,7 @@ try() {
   esac
   [ "$(stat -c '%U %a' /var/lib/gongji /etc/gongji/bridge /etc/gongji/gateway /etc/gongji/desk | xargs)" = \
     "gongji 700 gongji-bridge 700 gongji-gateway 700 gongji-desk 700" ] || fail "the folders have other owners"
-  ls /usr/lib/systemd/system/gongji{,-bridge,-gateway,-desk}.service /usr/share/doc/gongji/docs/zh/README.md >/dev/null
+  ls /usr/lib/systemd/system/gongji{,-bridge,-gateway,-desk,-load}.service /usr/share/doc/gongji/docs/zh/README.md >/dev/null
   ! readelf --version-info /usr/bin/gongji{,-bridge} | grep -E 'GLIBC_2\.(1[89]|[2-9][0-9])' || fail "needs a newer glibc than 2.17"
   ("${run[@]}" /usr/bin/gongji-bridge --version)
   ("${run[@]}" /usr/bin/gongji demo --exit) >demo.txt || fail "$(tail demo.txt)"

@@ -38,7 +38,8 @@ operate() {
   export GONGJI_CERTS=/srv/operator
   step "install"
   follow 'apt install ./gongji_0.8.0'
-  systemd-analyze verify --man=no gongji.service gongji-bridge.service gongji-gateway.service gongji-desk.service
+  systemd-analyze verify --man=no gongji.service gongji-bridge.service gongji-gateway.service gongji-desk.service \
+    gongji-{load,bridge-compare}.{service,timer}
   sudo -u gongji-bridge gongji-bridge --version
 
   step "the demo, which needs no other files"
@@ -117,6 +118,26 @@ operate() {
   systemctl kill --signal KILL gongji-desk
   wait_for desk_is_ready
 
+  step "the daily job"
+  follow 'sudo -u gongji-load gongji cert request loader/32'
+  cp /etc/gongji/load/loader-32.csr .
+  follow 'gongji cert sign loader-32.csr loader/32'
+  follow 'install -m 644 loader-32.crt ca.crt'
+  follow 'install -o gongji-load -m 600 person.key'
+  sed -i s/127.0.0.1/10.0.11.1/ /etc/default/gongji-load
+  follow 'systemctl enable --now gongji-load.timer'
+  gongji cert request national --out national
+  gongji cert sign national/national.csr national
+  cp ca/ca.crt national
+  gongji scheme start --province 32 --person-key person.key --certs national --addr 10.0.11.1:7701
+  useradd --groups gongji-load exporter
+  sudo -u exporter sh -c 'cd /var/lib/gongji-load; umask 027; printf "institution,area\nH32050000001,320500\n" >institutions.csv; touch institutions.csv.ok'
+  # A run of the timer may have begun before the marker.
+  systemctl start gongji-load && systemctl start gongji-load
+  ls /var/lib/gongji-load/loaded/*/institutions.csv
+  ! sudo -u exporter ls /var/lib/gongji-load/loaded || fail "the sender may read the exports"
+  userdel exporter
+
   step "a crash"
   before=$(pid)
   systemctl kill --signal KILL gongji
@@ -134,19 +155,20 @@ operate() {
   step "remove, and install again"
   apt remove gongji
   ! pgrep -u gongji,gongji-desk || fail "the node or the desk still runs"
+  ! systemctl --quiet is-active gongji-load.timer || fail "the timer still runs"
   follow 'apt install ./gongji_0.9.0'
   follow 'systemctl enable --now gongji'
   is_well || fail "$(cat status)"
 
   step "purge"
   apt purge gongji
-  [ "$(ours)" = "/etc/gongji /var/lib/gongji /var/lib/gongji-desk" ] || fail "purging has left $(ours)"
+  [ "$(ours)" = "/etc/gongji /var/lib/gongji /var/lib/gongji-desk /var/lib/gongji-load" ] || fail "purging has left $(ours)"
   [ -e /var/lib/gongji/1/VERSION ] && [ -e /etc/gongji/certs/node.key ] || fail "purging has deleted data or keys"
   [ -e /var/lib/gongji-desk/items.redb ] || fail "purging has deleted the desk's items"
-  rm -r /var/lib/gongji /var/lib/gongji-desk /etc/gongji
+  rm -r /var/lib/gongji /var/lib/gongji-desk /var/lib/gongji-load /etc/gongji
   follow 'apt install ./gongji_0.9.0'
   apt purge gongji
-  [ -z "$(ours)$(getent passwd gongji gongji-bridge gongji-gateway gongji-desk)" ] || fail "purging has left $(ours)"
+  [ -z "$(ours)$(getent passwd gongji gongji-bridge gongji-gateway gongji-desk gongji-load)" ] || fail "purging has left $(ours)"
 }
 
 folder=$(mktemp -d)
@@ -161,7 +183,7 @@ step "make a new system"
 codename=$(. /etc/os-release && echo "$VERSION_CODENAME")
 debootstrap --variant=minbase --include=systemd-sysv,sudo,procps,iproute2,needrestart "$codename" "$root" >"$folder/log" || fail "$(tail "$folder/log")"
 cp target/package/gongji_0.8.0_"$(dpkg --print-architecture)".deb "$root/srv"
-cat docs/{install,upgrade,cluster,operation,backup,desk}.md >"$root/srv/README.md"
+cat docs/{install,upgrade,cluster,operation,backup,desk,load}.md >"$root/srv/README.md"
 mv target/package/gongji_0.9.0_* "$root/srv"
 echo 'APT::Get::Assume-Yes "true"; Dpkg::Use-Pty "false"; quiet "2";' >"$root/etc/apt/apt.conf.d/yes"
 echo "127.0.0.1 $(hostname)" >>"$root/etc/hosts"
@@ -172,5 +194,5 @@ systemd-nspawn "${options[@]}" --quiet --private-network --directory "$root" --b
 system=$(wait_for pgrep --parent $!)
 inside() { nsenter --target "$system" --all env --ignore-environment HOME=/root PATH=/usr/sbin:/usr/bin:/sbin:/bin "$@"; }
 wait_for inside systemctl is-active --quiet multi-user.target 2>/dev/null
-inside bash -euc "$(declare -f); operate" || { inside journalctl --no-pager --lines 50 --unit gongji --unit gongji-desk; exit 1; }
+inside bash -euc "$(declare -f); operate" || { inside journalctl --no-pager --lines 50 --unit gongji --unit gongji-desk --unit gongji-load; exit 1; }
 echo "== passed"

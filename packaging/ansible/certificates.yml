@@ -12,7 +12,7 @@
       ansible.builtin.import_tasks: tasks/inspect.yml
 
 - name: Install the certificates
-  hosts: nodes:backups:gateways:bridges:desks
+  hosts: nodes:backups:gateways:bridges:desks:loaders
   gather_facts: false
   become: true
   any_errors_fatal: true

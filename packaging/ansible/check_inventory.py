@@ -9,7 +9,7 @@ from typing import Any
 
 Variables = dict[str, Any]
 
-GROUPS = {"nodes", "backups", "gateways", "bridges", "desks", "monitors"}
+GROUPS = {"nodes", "backups", "gateways", "bridges", "desks", "loaders", "monitors"}
 # The settings that the playbooks write themselves.
 DERIVED = {
     "node": {"node", "province", "incarnation", "data_dir", "certs", "listen", "monitor"},
@@ -18,7 +18,7 @@ DERIVED = {
     "desk": {"office", "listen", "data_dir", "monitor"},
 }
 NAMES = {"province", "package", "join", "address", "node", "voter", "operator", "backup_folder", "backup_flags"}
-NAMES |= {"found", "users"}
+NAMES |= {"found", "users", "load_key", "load_flags"}
 NAMES |= {f"{kind}_{what}" for kind in DERIVED for what in ("settings", "files")} - {"node_files"}
 
 
@@ -68,6 +68,8 @@ def host_mistakes(host: Variables) -> Iterator[str]:
         yield "an inventory needs either gongji_join, or gongji_found: true"
     if not isinstance(host.get("gongji_users", []), list):
         yield "gongji_users must be a list of names"
+    if "loaders" in groups and not Path(host["inventory_dir"], host.get("gongji_load_key", "")).is_file():
+        yield "gongji_load_key must be the file with the pseudonymisation key"
     for kind in DERIVED:
         if f"{kind}s" in groups:
             yield from settings_mistakes(kind, host)
@@ -92,7 +94,7 @@ def mistakes(hosts: dict[str, Variables]) -> Iterator[str]:
         yield "gongji_join must be the same for all hosts"
     if not members("backups") and not any(node.get("gongji_join") for node in nodes):
         yield "without gongji_join, the group backups needs a host"
-    for group in ("backups", "bridges"):
+    for group in ("backups", "bridges", "loaders"):
         if len(members(group)) > 1:
             yield f"the group {group} takes one host at most"
 

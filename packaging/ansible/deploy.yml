@@ -122,6 +122,9 @@
     - name: Start the bridge
       ansible.builtin.import_tasks: tasks/start.yml
 
+    - name: Schedule the comparison
+      ansible.builtin.import_tasks: tasks/compare.yml
+
 - name: Deploy the desks, one at a time
   hosts: desks
   gather_facts: false
@@ -136,6 +139,15 @@
 
     - name: Start the desk
       ansible.builtin.import_tasks: tasks/start.yml
+
+- name: Deploy the daily job
+  hosts: loaders
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  tasks:
+    - name: Start the daily job
+      ansible.builtin.import_tasks: tasks/load.yml
 
 - name: Configure Prometheus
   hosts: monitors

@@ -78,6 +78,13 @@ desks:
       office = "32"
       role = "approver"
 
+# One host, which loads the exports that are put into /var/lib/gongji-load. docs/load.md says how to deliver them.
+loaders:
+  hosts: { host2: {} }
+  vars:
+    gongji_load_key: person.key
+    # gongji_load_flags: --known-only --keep 35
+
 # Hosts with Prometheus. They get /etc/prometheus/gongji/prometheus.yml, with the alerts.
 monitors:
   hosts: { host2: {} }

@@ -3,7 +3,7 @@
   ansible.builtin.import_playbook: check.yml
 
 - name: Request the certificates
-  hosts: nodes:backups:gateways:bridges:desks
+  hosts: nodes:backups:gateways:bridges:desks:loaders
   gather_facts: false
   become: true
   any_errors_fatal: true

@@ -66,6 +66,9 @@
     - name: Start the bridge
       ansible.builtin.import_tasks: tasks/start.yml
 
+    - name: Schedule the comparison
+      ansible.builtin.import_tasks: tasks/compare.yml
+
 - name: Upgrade the desks, one at a time
   hosts: desks
   gather_facts: false
@@ -83,6 +86,16 @@
 
     - name: Start the desk
       ansible.builtin.import_tasks: tasks/start.yml
+
+# A host that is new in this group has no certificate yet, so only deploy.yml starts the timer. The package restarts it.
+- name: Upgrade the daily job
+  hosts: loaders
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  tasks:
+    - name: Install the package
+      ansible.builtin.import_tasks: tasks/package.yml
 
 - name: Check the membership
   ansible.builtin.import_playbook: members.yml

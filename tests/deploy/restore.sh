@@ -36,6 +36,15 @@ echo first >paid
 pay 4
 check_books
 
+step "the daily job loads an export, and the bridge compares the book"
+on 32.2 sh -c 'cd /var/lib/gongji-load; printf "institution,area\nH32050000002,320500\n" >institutions.csv; touch institutions.csv.ok'
+on 32.2 systemctl is-active gongji-load.timer
+on 32.2 systemctl is-active gongji-bridge-compare.timer
+# A run of the timer may have begun before the marker.
+on 32.2 sh -c 'systemctl start gongji-load && systemctl start gongji-load gongji-bridge-compare'
+gongji query institutions 32 | grep H32050000002
+grep 'the books agree' host32.2/var/lib/gongji-bridge/compare.txt
+
 step "a second run changes nothing"
 play 32 request && is_unchanged
 play 32 deploy && is_unchanged

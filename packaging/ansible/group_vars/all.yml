@@ -62,6 +62,12 @@ programs:
     check: gongji desk --check --certs /etc/gongji/desk --config %s
     monitor_port: 7708
     health: readyz
+  loaders:
+    kind: load
+    unit: gongji-load
+    certs: /etc/gongji/load
+    holder: "loader/{{ gongji_province }}"
+    stem: "loader-{{ gongji_province }}"
 own_groups: "{{ group_names + (['backups'] if inventory_hostname == operator_host else []) }}"
 own_programs: "{{ programs | dict2items | selectattr('key', 'in', own_groups) | map(attribute='value') | list }}"
 program_files: "{{ lookup('ansible.builtin.vars', 'gongji_' ~ program.kind ~ '_files', default={}) }}"
