@@ -16,7 +16,7 @@ const BEFORE: &str = r#"trap "set +e; kill \${BRIDGE:-} \${BOOK:-} \${GATEWAY:-}
 /// The daily exports have had their effect. Jiangsu has gone live and Hubei has not, so a gateway warns of Hubei alone.
 const AFTER: &str = r#"
 gongji query person "$DAUGHTER" --certs jiangsu -o json | grep '"area":"320100"'
-gongji query person "$FATHER" --certs henan -o json | grep INSURANCE_STATUS_STOPPED
+gongji query person "$FATHER" --certs nation -o json | grep INSURANCE_STATUS_STOPPED
 gongji audit
 "#;
 
