@@ -37,3 +37,13 @@ pub fn fuzz_reader(
         Err(error) => fuzz::Decoded::Refused(error),
     });
 }
+
+/// Lets a command read a file with these bytes. An error is its cause.
+pub fn with_file<T>(
+    bytes: &[u8],
+    read: impl FnOnce(&Path) -> Result<T, runtime::CliError>,
+) -> Result<T, String> {
+    let file = tempfile::NamedTempFile::new().expect("a file");
+    std::fs::write(file.path(), bytes).expect("written");
+    read(file.path()).map_err(|error| error.why.concat())
+}

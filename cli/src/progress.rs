@@ -1,11 +1,29 @@
 //! Shows how far a pass over the rows of a file has come.
 
 use indicatif::ProgressBar;
-use operator::show::progress_bar;
+use load::{Observer, PassProgress};
+use operator::show::{self, progress_bar};
 use std::time::{Duration, Instant};
 
 /// The interval between two lines of progress, where there is no terminal for a bar.
 const PROGRESS_LINE_INTERVAL: Duration = Duration::from_secs(10);
+
+/// Shows the messages and the progress of reading a table on stderr.
+pub struct Terminal;
+
+impl Observer for Terminal {
+    fn notice(&self, text: &str) {
+        eprintln!("{text}");
+    }
+
+    fn warning(&self, text: &str) {
+        show::warning(text);
+    }
+
+    fn begin_pass(&self, step: String, total: Option<u64>) -> Box<dyn PassProgress> {
+        Box::new(RowProgress::new(step, total))
+    }
+}
 
 /// The progress of a pass over many rows: a bar on a terminal, and otherwise a line every ten seconds.
 pub struct RowProgress {
@@ -27,7 +45,7 @@ impl RowProgress {
     }
 }
 
-impl load::PassProgress for RowProgress {
+impl PassProgress for RowProgress {
     fn start_at(&mut self, rows: u64) {
         self.bar.set_position(rows);
         self.bar.reset_eta();

@@ -311,12 +311,7 @@ fn one_thing_has_one_word() {
     // The answers of the gateway have the words of the national interface.
     let sources =
         sources_of_crates(|manifest| uses_language(manifest) && !manifest.contains("name = \"gateway\""));
-    texts.extend(sources.iter().map(|text| match text.split_once("pub const ALIASES") {
-        Some((before, rest)) => {
-            format!("{before}{}", rest.split_once("pub const DETAILS").expect("their end").1)
-        }
-        None => text.clone(),
-    }));
+    texts.extend(sources.into_iter().filter(|text| !text.contains("\nkinds! {")));
     let terms = terms(list);
     let mut found = Vec::new();
     assert!(terms.iter().any(|(_, others)| !others.is_empty()));

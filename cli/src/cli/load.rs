@@ -8,16 +8,19 @@ mod update;
 use super::interrupted;
 use crate::cli_error::{CliError, Exit};
 use crate::person_key::{self, KeyArgs, OddNumberArgs};
-use crate::progress::RowProgress;
+use crate::progress::Terminal;
 use crate::remote::scope::ScopeArgs;
 use client::trust::Purpose;
 use comfy_table::Cell;
-use load::{Agency, BalanceRow, BindingRow, Book, CheckedFile, InstitutionRow, PersonRow};
-use load::{LoadOptions, LoadReport, LoadRow, LoadTally, Observer, PassProgress, ReadRow, RowSum};
+use gateway::PersonKey;
+use load::{Agency, BalanceRow, BindingRow, InstitutionRow, PersonRow};
+use load::{LoadOptions, LoadReport, LoadRow, LoadTally, ReadRow, RowSum, Table, TableOptions, kinds};
 use operator::connect::{Nodes, connect};
 use operator::show::{self, Output};
 use serde_json::{Value, json};
-use spreadsheet::yuan;
+use spreadsheet::sheet::ColumnType;
+use spreadsheet::{read_error, yuan};
+use std::fs::{File, TryLockError};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use update::UpdateArgs;
@@ -62,6 +65,9 @@ pub enum LoadCommand {
     Institutions {
         #[command(flatten)]
         args: LoadArgs,
+        /// The most institutions that the file may stop [default: 1 % of those that take payments, and at least 10]
+        #[arg(long, value_name = "N")]
+        max_ended: Option<u64>,
     },
     /// Loads the daily exports that are put into a folder, and then compares the book. Run it every few minutes
     Daily(daily::DailyArgs),
@@ -142,14 +148,50 @@ pub struct LoadArgs {
     output: Output,
 }
 
+/// A table that is ready to be loaded.
+struct Prepared {
+    table: Table,
+    /// None if the table is only checked.
+    agency: Option<Agency>,
+    /// Keeps other loads away from the file.
+    _lock: File,
+}
+
 impl LoadArgs {
-    /// Opens the table, and keeps other loads away from it.
-    fn open_book(&self, layouts: &'static [&'static [&'static str]]) -> Result<Book, CliError> {
-        let mut book = Book::open(&self.file, self.key.read()?, layouts)?;
-        book.odd_numbers = self.odd_numbers.choice();
-        book.lock()?;
-        Ok(book)
+    /// Connects to the ledger, checks the whole table, and writes its ids.
+    async fn prepare<R: ReadRow>(&self, options: &Options) -> Result<Prepared, CliError> {
+        let key = self.key.read()?;
+        let _lock = lock(&self.file)?;
+        // A missing node is reported before the long work on the file.
+        let agency = if self.check { None } else { Some(connect_agency(self, key.as_ref()).await?) };
+
+        let more_columns = options.ids_out.iter().map(|_| kinds::PERSON_NUMBER).collect();
+        let reading = TableOptions { key, odd_numbers: self.odd_numbers.choice(), more_columns };
+        let table = Table::open(&self.file, R::KIND, reading, &Terminal)?;
+        table.rows()?.check_person_key()?;
+        table.check_control_totals(self.count, options.sum)?;
+        table.check_not_cut()?;
+        if let Some(path) = &options.ids_out {
+            load::write_ids::<R>(&table, path, &Terminal)?;
+        }
+        Ok(Prepared { table, agency, _lock })
     }
+}
+
+fn lock(path: &Path) -> Result<File, CliError> {
+    let failed = |error: std::io::Error| read_error(path, error.to_string());
+    // The progress and the rejected rows are written beside it.
+    if !path.metadata().map_err(failed)?.is_file() {
+        return Err(read_error(path, tr!("it is a folder or a pipe, not a file")));
+    }
+    let file = File::open(path).map_err(failed)?;
+    // Some network file systems have no locks. Nothing is booked twice without one either.
+    if matches!(file.try_lock(), Err(TryLockError::WouldBlock)) {
+        let place = path.display();
+        return Err(CliError::usage(tr!("{place} is being loaded by another gongji load", place))
+            .next(tr!("wait for it: fuser -v {place}", place)));
+    }
+    Ok(file)
 }
 
 fn amount(text: &str) -> Result<i128, String> {
@@ -162,19 +204,24 @@ struct Options {
     sum: Option<i128>,
     ids_out: Option<PathBuf>,
     allow_credited: bool,
+    max_ended: Option<u64>,
 }
 
 pub async fn run(command: LoadCommand) -> Result<Exit, CliError> {
     match command {
         LoadCommand::Persons { args, ids_out, update } if update.update => {
-            update::run(&args, &update, ids_out.as_deref()).await
+            update::run(&args, &update, ids_out).await
         }
         LoadCommand::Persons { args, ids_out, .. } => {
             load::<PersonRow>(&args, Options { ids_out, ..Options::default() }).await
         }
         // Every load compares all rows with the ledger, which may have changed since the same file was loaded.
-        LoadCommand::Institutions { args } => {
-            load::<InstitutionRow>(&LoadArgs { restart: true, ..args }, Options::default()).await
+        LoadCommand::Institutions { args, max_ended } => {
+            load::<InstitutionRow>(
+                &LoadArgs { restart: true, ..args },
+                Options { max_ended, ..Options::default() },
+            )
+            .await
         }
         LoadCommand::Daily(args) => daily::run(&args).await,
         LoadCommand::Conflicts(args) => conflicts::run(&args).await,
@@ -188,73 +235,51 @@ pub async fn run(command: LoadCommand) -> Result<Exit, CliError> {
 }
 
 async fn load<R: LoadRow>(args: &LoadArgs, options: Options) -> Result<Exit, CliError> {
-    let mut book = args.open_book(R::LAYOUTS)?;
-    // A missing node is reported before the long work on the file.
-    let agency = if args.check { None } else { Some(connect_agency(args, &book).await?) };
-
-    let checked = CheckedFile::read::<R>(&mut book, &Terminal)?;
-    checked.check_control_totals(&book, args.count, options.sum)?;
-    book.check_not_cut()?;
-    if let Some(path) = &options.ids_out {
-        load::write_ids::<R>(&book, &checked, path, &Terminal)?;
-    }
-
+    let Prepared { table, agency, _lock } = args.prepare::<R>(&options).await?;
     let report = match agency {
         Some(agency) => {
             let options = LoadOptions {
                 rejects: args.rejects.clone(),
                 restart: args.restart,
                 allow_credited: options.allow_credited,
+                max_ended: options.max_ended,
             };
-            load::run::<R>(&book, &checked, agency, &options, &Terminal, interrupted()).await?
+            load::run::<R>(&table, agency, &options, &Terminal, interrupted()).await?
         }
-        None => load::dry_run::<R>(&book, &checked, args.rejects.as_deref(), &Terminal)?,
+        None => load::dry_run::<R>(&table, args.rejects.as_deref(), &Terminal)?,
     };
-    Ok(show_report::<R>(args, &report))
+    Ok(show_report(args, &table, &report))
 }
 
 /// Prints the report, and returns the exit code that follows from it.
-fn show_report<R: ReadRow>(args: &LoadArgs, report: &LoadReport) -> Exit {
-    let counts = count_lines(&report.tally, args.check);
+fn show_report(args: &LoadArgs, table: &Table, report: &LoadReport) -> Exit {
+    let counts = count_lines(&report.tally, table.remarks(), args.check);
     match args.output {
         Output::Json => show::line(report_json(report, &counts)),
         Output::Table => {
             if args.check {
                 show::line(tr!("{} was only checked: nothing was sent", args.file.display()));
             }
-            print_report(report, &counts, !R::AMOUNT_COLUMNS.is_empty());
+            print_report(
+                report,
+                &counts,
+                table.header().columns().any(|column| column.kind == ColumnType::Money),
+            );
         }
     }
     if report.tally.rejected.rows > 0 { Exit::Refused } else { Exit::Done }
 }
 
 /// Connects as the agency, and refuses a key that the ledger does not have.
-async fn connect_agency(args: &LoadArgs, book: &Book) -> Result<Agency, CliError> {
+async fn connect_agency(args: &LoadArgs, key: Option<&PersonKey>) -> Result<Agency, CliError> {
     let scope = args.scope.scope(&args.nodes)?;
     let node = connect(&args.nodes, Purpose::Caller(scope.caller())).await?;
     let info = node.ledger_info("load", &args.nodes, args.deadline).await?;
     let client = args.nodes.client()?;
-    if let Some(key) = book.key() {
+    if let Some(key) = key {
         person_key::check(key, &client.acting_as(scope.caller()).within(args.deadline)).await?;
     }
     Agency::new(&client, scope, &info, args.deadline).await
-}
-
-/// Shows the messages and the progress of a load on stderr.
-struct Terminal;
-
-impl Observer for Terminal {
-    fn notice(&self, text: &str) {
-        eprintln!("{text}");
-    }
-
-    fn warning(&self, text: &str) {
-        show::warning(text);
-    }
-
-    fn begin_pass(&self, step: String, total: Option<u64>) -> Box<dyn PassProgress> {
-        Box::new(RowProgress::new(step, total))
-    }
 }
 
 /// A line of the report.
@@ -267,7 +292,7 @@ struct CountLine {
 }
 
 /// The lines of the report. After a check, the loaded rows are those that can be read.
-fn count_lines(tally: &LoadTally, is_check: bool) -> Vec<CountLine> {
+fn count_lines(tally: &LoadTally, remarks: u64, is_check: bool) -> Vec<CountLine> {
     let line = |key, label, sum| CountLine { key, label, sum };
     let mut lines = vec![line("file", tr!("in the file"), tally.all())];
     if is_check {
@@ -277,8 +302,14 @@ fn count_lines(tally: &LoadTally, is_check: bool) -> Vec<CountLine> {
         lines.push(line("already", tr!("already in the ledger"), tally.there));
         lines.push(line("zero", tr!("zero, nothing to book"), tally.zero));
     }
+    lines.push(line("skipped", tr!("skipped: void or repeated"), tally.skipped));
     lines.push(line("rejected", tr!("rejected"), tally.rejected));
+    lines.push(line("remarks", remarks_label(), RowSum { rows: remarks, fen: 0 }));
     lines
+}
+
+fn remarks_label() -> String {
+    tr!("besides: totals, notes and headings")
 }
 
 fn report_json(report: &LoadReport, counts: &[CountLine]) -> Value {
@@ -297,7 +328,7 @@ fn print_report(report: &LoadReport, counts: &[CountLine], has_amounts: bool) {
         [Cell::new(""), show::number(tr!("ROWS")), show::number(tr!("YUAN"))].into_iter().take(columns),
     );
     for CountLine { key, label, sum } in counts {
-        if *key != "zero" || sum.rows > 0 {
+        if !["zero", "skipped", "remarks"].contains(key) || sum.rows > 0 {
             let cells =
                 [Cell::new(label), show::number(sum.rows), show::number(yuan::format_grouped(sum.fen))];
             table.add_row(cells.into_iter().take(columns));

@@ -17,7 +17,6 @@ pub mod debug;
 pub mod desk;
 mod executor;
 pub mod export;
-mod family_aid;
 pub mod feed;
 pub mod gateway;
 mod help;
@@ -36,7 +35,8 @@ pub mod statement;
 pub mod statistics;
 pub mod status;
 pub mod submit;
-pub mod trail;
+pub mod till_rows;
+mod trail;
 pub mod upgrade;
 
 pub(crate) use executor::{block_on, interrupted};

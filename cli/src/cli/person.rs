@@ -2,18 +2,18 @@
 
 use crate::cli_error::{CliError, Exit};
 use crate::person_key::{self, OddNumberArgs, read_key, read_new_key};
+use crate::progress::Terminal;
 use anyhow::Result;
 use client::trust::Purpose;
 use gateway::{OddNumbers, PersonKey};
-use load::list::{DocumentList, ListEntry, ListRow};
+use load::list::{self, ListEntry};
 use operator::connect::{Nodes, connect};
 use operator::show;
 use serde_json::json;
 use spreadsheet::sheet::PlainCsvWriter;
-use std::fs::File;
+use spreadsheet::{Input, read_error};
 use std::io::{self, BufWriter, Write};
-use std::os::fd::AsFd;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 #[derive(Debug, clap::Subcommand)]
 pub enum PersonCommand {
@@ -72,11 +72,10 @@ pub fn run(command: PersonCommand) -> Result<Exit> {
         PersonCommand::Fingerprint(args) => println!("{}", read_key(&args.person_key)?.fingerprint()),
         PersonCommand::Ids { key, with_column, odd_numbers } => {
             let key = read_key(&key.person_key)?;
-            let list = open_list(&with_column, odd_numbers.choice())?;
             if !with_column.is_empty() {
-                return print_table(list, &with_column, &key);
+                return print_table(odd_numbers.choice(), &with_column, &key);
             }
-            print_lines(list, |entry| key.id(&entry.document).to_string())?;
+            print_lines(odd_numbers.choice(), |entry| key.id(&entry.document).to_string())?;
         }
         PersonCommand::ChangeKey { old, new_key, province, case_number, nodes } => {
             let old = read_key(&old.person_key)?;
@@ -84,7 +83,7 @@ pub fn run(command: PersonCommand) -> Result<Exit> {
             super::block_on(check_change(&nodes, &old, &new))?;
             let caller = province.map_or_else(|| json!({"national": {}}), |code| json!({"province": code}));
             // Whoever was enrolled under an odd number needs a new id, too. The ledger refuses all others.
-            print_lines(open_list(&[], OddNumbers::Admit)?, |entry| {
+            print_lines(OddNumbers::Admit, |entry| {
                 let [person, new_id] = [&old, &new].map(|key| key.id(&entry.document).to_string());
                 json!({"caller": caller, "replace_id": {"person": person, "new_id": new_id, "file": case_number}}).to_string()
             })?;
@@ -105,64 +104,54 @@ async fn check_change(nodes: &Nodes, old: &PersonKey, new: &PersonKey) -> Result
     })
 }
 
-/// Opens the standard input. Numbers are no arguments, because other users can see those.
-fn open_list(carried: &[String], odd: OddNumbers) -> Result<DocumentList> {
-    let input = File::from(io::stdin().as_fd().try_clone_to_owned()?);
-    Ok(DocumentList::open(input, carried, odd).map_err(unreadable)?)
-}
+/// The name of the standard input in messages.
+const INPUT: &str = "stdin";
 
-fn unreadable(cause: String) -> CliError {
-    CliError::usage(tr!("cannot read the list in the standard input")).because(cause)
+/// Reads the list in the standard input. Numbers are no arguments, because other users can see those.
+fn read_list(
+    carried: &[String],
+    odd: OddNumbers,
+    visit: impl FnMut(Result<ListEntry, String>) -> Result<()>,
+) -> Result<()> {
+    let input = Input::copy_of(io::stdin()).map_err(|cause| read_error(Path::new(INPUT), cause))?;
+    list::for_each(Path::new(INPUT), input, carried, odd, &Terminal, visit)
 }
 
 /// Prints one line for each row. Only their order links the two, so the first row without an id ends the command.
-fn print_lines(mut list: DocumentList, format_line: impl Fn(&ListEntry) -> String) -> Result<()> {
+fn print_lines(odd: OddNumbers, format_line: impl Fn(&ListEntry) -> String) -> Result<()> {
     let mut out = BufWriter::new(io::stdout().lock());
-    while let Some(ListRow { line, entry }) = list.next_row().map_err(unreadable)? {
+    read_list(&[], odd, |entry| {
         let entry = entry.map_err(|cause| {
-            unreadable(tr!("line {}: {why}", line, cause))
+            read_error(Path::new(INPUT), cause)
                 .next(tr!("write NUMBER or TYPE,NUMBER in each line, or a table with the column certno"))
         })?;
-        writeln!(out, "{}", format_line(&entry))?;
-    }
-    out.flush()?;
-    Ok(check_whole_list(&list)?)
+        Ok(writeln!(out, "{}", format_line(&entry))?)
+    })?;
+    Ok(out.flush()?)
 }
 
 /// Prints the carried columns and the id of each row as csv, and names the rows without an id on stderr.
-fn print_table(mut list: DocumentList, headings: &[String], key: &PersonKey) -> Result<Exit> {
+fn print_table(odd: OddNumbers, headings: &[String], key: &PersonKey) -> Result<Exit> {
     let mut out = PlainCsvWriter::new(io::stdout().lock());
     let mut write_row = |cells: &[String], last: &str| {
         out.write_row(&cells.iter().map(String::as_str).chain([last]).collect::<Vec<_>>())
     };
     write_row(headings, "person")?;
     let mut rejected = 0_u64;
-    while let Some(ListRow { line, entry }) = list.next_row().map_err(unreadable)? {
+    read_list(headings, odd, |entry| {
         match entry {
             Ok(ListEntry { document, carried }) => write_row(&carried, &key.id(&document).to_string())?,
             Err(cause) => {
                 rejected += 1;
-                eprintln!("{}", tr!("line {}: {why}", line, cause));
+                eprintln!("{cause}");
             }
         }
-    }
+        Ok(())
+    })?;
     out.finish()?.flush()?;
-    check_whole_list(&list)?;
     if rejected == 0 {
         return Ok(Exit::Done);
     }
     show::warning(&tr!("rows without an id: {}", rejected));
     Ok(Exit::Refused)
-}
-
-/// Fails if the list as a whole shows that its numbers were rounded. Warns of odd numbers.
-fn check_whole_list(list: &DocumentList) -> Result<(), CliError> {
-    if list.documents.has_passed_rounded() {
-        let cause = tr!("a program has rounded its numbers, so some of the printed ids belong to nobody");
-        return Err(unreadable(cause).next(tr!("discard the output, and export the numbers again, as text")));
-    }
-    if let Some(warning) = list.documents.odd_warning() {
-        show::warning(&warning);
-    }
-    Ok(())
 }

@@ -15,7 +15,6 @@ use operator::connect::{Connection, Nodes, connect};
 use operator::show::{self, Output};
 use proto::v1;
 use proto::v1::query_client::QueryClient;
-use spreadsheet::read_file;
 use spreadsheet::text;
 use spreadsheet::yuan;
 use statement::read::days_of;
@@ -86,8 +85,8 @@ fn day(text: &str) -> Result<String, String> {
 
 pub async fn run(args: ReconcileArgs) -> Result<Exit, CliError> {
     use v1::reconcile_request::Who;
-    let read = |file| TheirRows::from_reader(file, args.max_rows, args.aid_only);
-    let theirs = args.theirs.as_deref().map(|path| read_file(path, read)).transpose()?;
+    let theirs =
+        args.theirs.as_deref().map(|path| TheirRows::read(path, args.max_rows, args.aid_only)).transpose()?;
     let (who, name) = match (args.institution, args.area.unwrap_or_default()) {
         (Some(code), _) => (Who::Institution(code.clone()), code),
         (None, code) => (Who::Area(code.clone()), code),

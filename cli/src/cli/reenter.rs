@@ -1,8 +1,8 @@
 //! `gongji reenter`: enters the payments and cancellations again that a restored ledger has lost.
 
 mod checks;
+mod file;
 
-use super::family_aid;
 use crate::cli_error::{CliError, Exit};
 use crate::person_key::read_key;
 use checks::{
@@ -10,35 +10,17 @@ use checks::{
     reported_too_early,
 };
 use client::trust::Purpose;
-use client::{Caller, Client, NotDone, Reason, Yuan};
-use gateway::reentry::{Difference, Doubt, Hold, Interruption, Report, TillRow, last_restore, reenter};
-use gateway::{IdentityDocument, KeyStatus, OddNumbers, PersonKey, check, ids};
-use ledger::Stamp;
+use client::{Caller, Client, NotDone, Reason};
+use file::TillFile;
+use gateway::reentry::{Difference, Doubt, Hold, Interruption, Report, last_restore, reenter};
+use gateway::{KeyStatus, check, ids};
 use operator::connect::{Nodes, connect};
 use operator::show::{self, Output};
 use serde_json::json;
-use spreadsheet::text::{self, BEIJING, parse_day};
-use spreadsheet::{TableInput, TableReader, read_file, yuan};
-use std::collections::{BTreeMap, HashMap, HashSet};
+use spreadsheet::yuan;
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
-
-const COLUMNS: &[&str] = &[
-    "fixmedins_code",
-    "setl_id",
-    "init_setl_id",
-    "vali_flag",
-    "medins_setl_id",
-    "psn_no",
-    "psn_cert_type",
-    "certno",
-    "acct_mulaid_pay",
-    "insutype",
-    "clr_type",
-    "clr_optins",
-    "setl_time",
-    "exported_at",
-];
 
 #[derive(Debug, clap::Args)]
 pub struct ReenterArgs {
@@ -70,8 +52,7 @@ fn lost_after(text: &str) -> Result<SystemTime, String> {
 
 pub async fn run(args: ReenterArgs) -> Result<Exit, CliError> {
     let key = read_key(&args.person_key)?;
-    let TillFile { rows, institutions } =
-        read_file(&args.file, |file| read_rows(file, &key, args.no_family_aid))?;
+    let TillFile { rows, institutions } = TillFile::read(&args.file, &key, args.no_family_aid)?;
     let province = institutions.keys().next().and_then(|code| ids::province(code)).unwrap_or("NN").to_owned();
     connect(&args.nodes, Purpose::Read).await?;
     let client = args.nodes.client()?;
@@ -167,154 +148,6 @@ fn explain(interruption: Interruption) -> CliError {
                 .next(tr!("correct the row, or use the certificate of the province's gateway"))
         }
     }
-}
-
-/// The rows with aid, in the order of time.
-#[derive(Debug)]
-struct TillFile {
-    rows: Vec<TillRow>,
-    /// The hospitals whose file it is, each with the oldest time of its export. One without aid has a row of 0.
-    institutions: BTreeMap<String, Stamp>,
-}
-
-fn read_rows(file: impl TableInput, key: &PersonKey, no_family_aid: bool) -> Result<TillFile, String> {
-    let mut reader = TableReader::open_export(file, &[COLUMNS, &[COLUMNS, &[family_aid::COLUMN]].concat()])?;
-    if !no_family_aid && !reader.has(family_aid::COLUMN) {
-        return Err(tr!(
-            "the platform may have paid some of this aid itself; add the column family_aid_pay, or --no-family-aid"
-        ));
-    }
-    let mut rows = Vec::new();
-    let mut institutions = BTreeMap::new();
-    let mut note_export = |(institution, exported_at): (String, Stamp)| {
-        let oldest = institutions.entry(institution).or_insert(exported_at);
-        *oldest = exported_at.min(*oldest);
-    };
-    let mut cancelled_without_aid = HashSet::new();
-    let mut has_settlements = false;
-    let mut has_decimals = false;
-    while reader.advance_past_totals("setl_id")? {
-        if reader.cell("acct_mulaid_pay")?.trim().is_empty() {
-            let why = tr!("it is empty; export the row again, with 0 if it has no aid");
-            return Err(tr!("line {line}, column {column:?}: {why}", reader.line(), "acct_mulaid_pay", why));
-        }
-        has_settlements |= !reader.cell("setl_id")?.is_empty();
-        if family_aid::aid_of_ledger(&reader)? != 0 {
-            has_decimals |= reader.cell("acct_mulaid_pay")?.contains(['.', '．']);
-            let expected = tr!("time such as 2026-10-03 09:15:00");
-            let (day, time) = reader.read("setl_time", &expected, parse_time)?;
-            let exported_at = reader.read("exported_at", &expected, backup::parse_time)?;
-            let row = read_row(&reader, key, day, time)?;
-            note_export((row.institution.clone(), exported_at));
-            rows.push(row);
-        } else {
-            cancelled_without_aid.extend(cancelled_bill(&reader));
-            sender(&reader).into_iter().for_each(&mut note_export);
-        }
-    }
-    if institutions.is_empty() {
-        return Err(tr!(
-            "it names no hospital; one without aid sends a row with fixmedins_code, exported_at, and amounts of 0"
-        ));
-    }
-    if rows.is_empty() && has_settlements {
-        return Err(tr!(
-            "none of its settlements has aid, as in the platform's own rows; export those of the till. A hospital without aid sends one row with amounts of 0, and no setl_id"
-        ));
-    }
-    if !rows.is_empty() && !has_decimals {
-        return Err(tr!(
-            "all its aid is in whole numbers, which may be fen; write it in yuan with two decimals, as 150.00, and in a workbook as text"
-        ));
-    }
-    for row in rows.iter_mut().filter(|row| row.cancels.is_none() && !row.is_void) {
-        row.is_paid_out = cancelled_without_aid.contains(&row.setl_id);
-    }
-    // Within a second, the order is that of the file, but no cancellation comes before its settlement.
-    rows.sort_by_cached_key(|row| (row.day.clone(), row.time.clone()));
-    let mut cancellations = HashMap::new();
-    for index in 0..rows.len() {
-        if let Some(bill) = &rows[index].cancels {
-            cancellations.entry(bill.clone()).or_insert(index);
-        } else if let Some(earlier) = cancellations.remove(&rows[index].setl_id) {
-            rows.swap(earlier, index);
-        }
-    }
-    Ok(TillFile { rows, institutions })
-}
-
-/// The hospital that has exported a row without aid, and the time of that.
-fn sender(reader: &TableReader<impl TableInput>) -> Option<(String, Stamp)> {
-    let institution = reader.id("fixmedins_code").ok().filter(|code| !code.is_empty())?;
-    Some((institution, reader.read("exported_at", "", backup::parse_time).ok()?))
-}
-
-/// The settlement that a valid row without aid cancels. Nothing is entered from such a row, so it may be incomplete.
-fn cancelled_bill(reader: &TableReader<impl TableInput>) -> Option<String> {
-    let original = reader.id("init_setl_id").ok()?;
-    let is_valid = reader.id("vali_flag").ok()? == "1";
-    (is_valid && original != reader.id("setl_id").ok()?).then_some(original)
-}
-
-/// Reads a day and a time, and returns those of Beijing. The time has only the parts that are certain.
-fn parse_time(text: &str) -> Option<(String, String)> {
-    let Some(time) = text::parse_time(text) else {
-        // With a word such as PM in it, only the day is certain.
-        return Some((parse_day(text.split([' ', 'T']).next()?)?, String::new()));
-    };
-    let time = BEIJING.to_datetime(time);
-    // A spreadsheet leaves out the seconds.
-    let format = if time.second() == 0 { "%H:%M" } else { "%H:%M:%S" };
-    Some((time.date().to_string(), time.strftime(format).to_string()))
-}
-
-fn read_row(
-    reader: &TableReader<impl TableInput>,
-    key: &PersonKey,
-    day: String,
-    time: String,
-) -> Result<TillRow, String> {
-    let problem =
-        |column: &str, why: String| tr!("line {line}, column {column:?}: {why}", reader.line(), column, why);
-    let required = |column: &str| {
-        Some(reader.id(column)?)
-            .filter(|id| !id.is_empty())
-            .ok_or_else(|| problem(column, tr!("it is empty")))
-    };
-    let setl_id = required("setl_id")?;
-    let aid = family_aid::aid_of_ledger(reader)?;
-    let original = if aid < 0 { required("init_setl_id")? } else { reader.id("init_setl_id")? };
-    let cancels = Some(original).filter(|original| aid < 0 || !original.is_empty() && *original != setl_id);
-    let flag = |text: &str| matches!(text, "0" | "1").then_some(text == "0");
-    let is_void = reader.read("vali_flag", &tr!("1 for a valid row, or 0 for a void one"), flag)?;
-
-    let mut person = String::new();
-    if cancels.is_none() && !is_void {
-        // The reader's own errors would quote the number.
-        let number = reader.id("certno").unwrap_or_default();
-        let document = IdentityDocument::parse(&required("psn_cert_type")?, &number, OddNumbers::Admit);
-        person = key
-            .id(&document.map_err(|_| {
-                problem("certno", tr!("it is no whole number of a document; keep the column as text"))
-            })?)
-            .to_string();
-    }
-    let aid = u64::try_from(aid.abs()).ok().and_then(Yuan::from_fen);
-    Ok(TillRow {
-        institution: required("fixmedins_code")?,
-        msgid: required("medins_setl_id")?,
-        psn_no: required("psn_no")?,
-        aid: aid
-            .ok_or_else(|| reader.invalid_cell_error("acct_mulaid_pay", &tr!("amount such as 1,234.50")))?,
-        classes: [reader.id("insutype")?, reader.id("clr_type")?, reader.id("clr_optins")?],
-        setl_id,
-        cancels,
-        is_void,
-        is_paid_out: false,
-        person,
-        day,
-        time,
-    })
 }
 
 /// The name of a doubt for programs, and the words for people.
@@ -485,55 +318,5 @@ fn print(report: &Report, rows_with_aid: usize, catching_up: Option<&str>, is_dr
             "next, once the files of all hospitals are in and their rows (3202) agree, with the province's certificate: gongji send report-caught-up --province {province}",
             province
         ));
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn read(rows: &str) -> Result<Vec<TillRow>, String> {
-        let table = format!("{}\n{}", COLUMNS.join(","), rows.replace('\n', ",2026/10/4 8:00\n"));
-        read_rows(table.as_bytes(), &PersonKey::new("made-up-key"), true).map(|file| file.rows)
-    }
-
-    #[test]
-    fn rows_with_aid_come_in_the_order_of_time() {
-        let rows = read(
-            "H1,C1,S1,1,M3,N1,,,-5.00,390,11,410100,2026-10-03 10:00:00\n\
-             H1,S1,,1,M2,N1,01,TEST-ID-1,5.00,390,11,410100,2026-10-03 10:00:00\n\
-             H1,S9,,1,M9,N2,01,****,0.00,390,11,410100,\n\
-             H1,S0,S0,0,M1,N1,,,7,390,11,410100,2026/10/3 9:59\n",
-        );
-        let rows = rows.expect("rows");
-        let rows: Vec<_> =
-            rows.iter().map(|row| (&*row.setl_id, row.cancels.as_deref(), row.is_void)).collect();
-        assert_eq!(rows, [("S0", None, true), ("S1", None, false), ("C1", Some("S1"), false)]);
-    }
-
-    #[test]
-    fn a_file_in_fen_or_from_the_platform_is_refused() {
-        let with_aid = |setl_id, aid| {
-            read(&format!("H1,{setl_id},,1,M,N,01,TEST-ID-1,{aid},390,11,410100,2026-10-03\n"))
-        };
-        assert!(with_aid("S1", "450").expect_err("it may be 4.50").contains("may be fen"));
-        assert!(with_aid("S1", "0.00").expect_err("the till may have aid").contains("platform's own rows"));
-        assert!(with_aid("S1", "450.00").is_ok() && with_aid("", "0").is_ok());
-    }
-
-    #[test]
-    fn an_unclear_row_is_named_without_its_number() {
-        for (row, column) in [
-            ("S1,,1,M,N,01,4101**1234,5", "certno"),
-            ("C1,,1,M,N,,,-5", "init_setl_id"),
-            ("S1,,,M,N,,,5", "vali_flag"),
-            ("S1,,1,M,N,01,TEST-ID-1,", "acct_mulaid_pay"),
-        ] {
-            let error = read(&format!("H1,{row},390,11,410100,2026-10-03\n")).expect_err(row);
-            assert!(
-                error.starts_with("line 2") && error.contains(column) && !error.contains("1234"),
-                "{error}"
-            );
-        }
     }
 }

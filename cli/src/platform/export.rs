@@ -2,11 +2,10 @@
 
 use super::cases::Case;
 use crate::cli_error::CliError;
-use spreadsheet::{TableReader, read_file};
+use crate::progress::Terminal;
+use load::{Table, TableOptions, kinds};
 use std::collections::BTreeMap;
 use std::path::Path;
-
-const COLUMNS: &[&str] = &["setl_id", "certno", "share", "aid", "unsent"];
 
 /// A bill of a test patient, as the platform has it.
 #[derive(Clone, Debug)]
@@ -23,22 +22,21 @@ pub struct Bill {
 /// Returns the bills of the test patients, and leaves out the others.
 pub fn read(path: &Path) -> Result<Vec<Bill>, CliError> {
     let cases: BTreeMap<String, Case> = Case::ALL.into_iter().map(|case| (case.certno(), case)).collect();
-    read_file(path, |file| {
-        let mut table = TableReader::open_export(file, &[COLUMNS])?;
-        let mut bills = Vec::new();
-        while table.advance_past_totals("setl_id")? {
-            let Some(&case) = cases.get(&table.id("certno")?.to_uppercase()) else { continue };
-            let is_unsent = match table.cell("unsent")?.to_lowercase().as_str() {
-                "yes" | "y" | "true" | "t" | "1" | "是" => true,
-                "no" | "n" | "false" | "f" | "0" | "否" | "" | "null" | "\\n" => false,
-                _ => return Err(table.invalid_cell_error("unsent", &tr!("yes or no"))),
-            };
-            let number = gateway::bill_in_ledger(&table.id("setl_id")?);
-            if bills.iter().any(|bill: &Bill| bill.case == case && bill.number == number) {
-                return Err(tr!("line {} has a bill for the second time", table.line()));
+    let mut bills = Vec::new();
+    Table::open(path, &kinds::PLATFORM_BILLS, TableOptions::for_lookups(None), &Terminal)?.for_each(
+        |row| {
+            if let Some(&case) = cases.get(&row.text("certno").to_uppercase()) {
+                let number = gateway::bill_in_ledger(&row.id(row.filled("setl_id")?)?);
+                bills.push(Bill {
+                    case,
+                    number,
+                    share: row.fen("share")?,
+                    aid: row.fen("aid")?,
+                    is_unsent: row.flag("unsent")?,
+                });
             }
-            bills.push(Bill { case, number, share: table.fen("share")?, aid: table.fen("aid")?, is_unsent });
-        }
-        Ok(bills)
-    })
+            Ok(())
+        },
+    )?;
+    Ok(bills)
 }

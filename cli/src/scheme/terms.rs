@@ -2,35 +2,42 @@
 
 use super::{national, start_of};
 use serde_json::{Value, json};
-use spreadsheet::text::english_part;
+use spreadsheet::sheet::Column;
+use spreadsheet::sheet::ColumnType::{Day, Money, Words};
 use spreadsheet::text::parse_day;
-use spreadsheet::yuan;
-use spreadsheet::{TableInput, TableReader};
+use spreadsheet::{Input, Kind, TableReader, yuan};
 
-/// The columns of the file.
-const COLUMNS: &[&str] = &["area", "from", "floor", "here", "elsewhere", "premiums", "late"];
+const TERMS: Kind<'_> = Kind {
+    columns: &[
+        Column::new("area", Words, &["统筹区", "统筹区代码"]),
+        Column::new("from", Day, &["生效日期"]),
+        Column::new("floor", Money, &["保留金额", "安全保障基线"]),
+        Column::new("here", Words, &["本地使用"]),
+        Column::new("elsewhere", Words, &["异地使用"]),
+        Column::new("premiums", Words, &["缴纳保费"]),
+        Column::new("late", Words, &["次月退回"]),
+    ],
+    key: &[&["area"]],
+    required: &[&["from"], &["floor"], &["here"], &["elsewhere"], &["premiums"], &["late"]],
+};
 
 /// Reads a file as transactions.
-pub fn transactions(file: impl TableInput) -> Result<Vec<Value>, String> {
-    let mut reader = TableReader::open(file, &[COLUMNS])?;
+pub fn transactions(file: &Input) -> Result<Vec<Value>, String> {
+    let mut reader = TableReader::open(file, &TERMS)?;
     let mut transactions = Vec::new();
     while reader.advance()? {
-        let area = reader.read("area", &tr!("pooling area of six digits"), |text| {
-            node::wire::area_from_proto("area", text).ok().map(|area| area.to_string())
-        })?;
-        let from = reader.read("from", &tr!("date such as 2026-12-01"), parse_day)?;
+        let area = reader.read(
+            "area",
+            || tr!("the six digits of a pooling area, such as 320500"),
+            |text| node::wire::area_from_proto("area", text).ok().map(|area| area.to_string()),
+        )?;
+        let from = reader.read("from", || tr!("a day with the year first, such as 2025-03-01"), parse_day)?;
         let floor = reader.fen("floor")?;
         if floor < 0 {
-            let line = reader.line();
-            return Err(tr!("line {line}, column \"floor\": the amount is negative", line));
+            return Err(reader.cell_error("floor", &tr!("the amount is negative")));
         }
-        let flag = |column: &str, default: bool| {
-            reader.read(column, &tr!("yes or no"), |text| match (text, english_part(text).as_str()) {
-                ("", _) => Some(default),
-                ("是" | "√", _) | (_, "yes" | "y" | "true" | "1") => Some(true),
-                ("否" | "×", _) | (_, "no" | "n" | "false" | "0") => Some(false),
-                _ => None,
-            })
+        let flag = |name, default| {
+            reader.if_filled(name, |name| reader.flag(name)).map(|flag| flag.unwrap_or(default))
         };
         let terms = json!({
             "floor": yuan::text(floor),
@@ -53,6 +60,10 @@ mod tests {
     use super::*;
     use proto::v1;
     use spreadsheet::testing::check_table;
+
+    fn transactions(file: &[u8]) -> Result<Vec<Value>, String> {
+        super::transactions(&Input::copy_of(file)?)
+    }
 
     const HEADINGS: &str = "统筹区 area,from,floor,here,elsewhere,premiums,late\n";
 
@@ -112,7 +123,7 @@ mod tests {
     #[test]
     fn a_wrong_cell_is_named() {
         let error = |row: &str| transactions(format!("{HEADINGS}{row}").as_bytes()).expect_err("wrong");
-        assert!(error("990000,2026-12-01,0,,,,").contains("column \"area\""));
+        assert!(error("990000,2026-12-01,0,,,,").contains("column \"统筹区 area\""));
         assert!(error("320500,2026-2-30,0,,,,").contains("column \"from\""));
         assert!(error("320500,2026-12-01,-1,,,,").contains("the amount is negative"));
         assert!(error("320500,2026-12-01,0,maybe,,,").contains("column \"here\""));

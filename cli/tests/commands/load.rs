@@ -85,7 +85,7 @@ fn check_reasons(report: &Value, reasons: &[&str]) -> String {
 async fn persons_and_balances_are_loaded_once_and_rejects_are_corrected() {
     let secured = Secured::with_areas().await;
     let table = format!(
-        "{PERSONS}测试丁,01,4.1E+17,310,320500,正常\n测试甲,01,test-1,390,320500,正常\n测试戊,01,TEST-5,310,410100,正常\n合计,,6\n"
+        "{PERSONS}测试丁,01,4.1E+17,310,320500,正常\n测试甲,01,test-1,310,320500,正常\n测试戊,01,TEST-5,310,410100,正常\n合计,,6\n"
     );
     secured.load("32", "persons", "p.csv", &table, &["--count", "7"]).await.failed(8, "it has 6 rows");
     assert!(secured.cluster.client.person(id("TEST-1")).await.is_err(), "nothing was sent");
@@ -93,21 +93,24 @@ async fn persons_and_balances_are_loaded_once_and_rejects_are_corrected() {
         .load("32", "persons", "p.csv", &table, &["--count", "6", "--ids-out", &secured.path("ids")])
         .await
         .json(3);
-    assert_eq!(counts(&report), [3, 0, 3]);
+    assert_eq!(
+        (counts(&report), &report["skipped"]["rows"], &report["remarks"]["rows"]),
+        ([3, 0, 2], &json!(1), &json!(1))
+    );
     assert_eq!(secured.person("TEST-3").await.status(), InsuranceStatus::Stopped);
     let ids = fs::read_to_string(secured.path("ids")).expect("the ids");
     assert!(ids.starts_with(&format!("cert_type,certno,person\n01,TEST-1,{}\n", id("TEST-1"))), "{ids}");
-    let rejects =
-        check_reasons(&report, &["has rounded", "line 2 has the same person", "does not belong to 32"]);
+    let rejects = check_reasons(&report, &["has rounded", "does not belong to 32"]);
     let mode = fs::metadata(secured.path("p.rejects.csv")).expect("a file").permissions().mode();
     assert_eq!(mode & 0o777, 0o600);
 
     // The corrected file is never overwritten, and a known person keeps the insurance.
-    let corrected = rejects.replace("4.1E+17", "TEST-4").replace("410100", "320100");
+    let corrected = rejects.replace("4.1E+17", "TEST-4").replace("410100", "320100")
+        + "测试甲,01,test-1,390,320500,正常\n";
     let report = secured.load("32", "persons", "p.rejects.csv", &corrected, &[]).await.json(3);
     assert_eq!(counts(&report), [2, 0, 1]);
     check_reasons(&report, &["with the insurance 310"]);
-    assert_eq!(counts(&secured.load("32", "persons", "p.csv", &table, &[]).await.json(3)), [0, 3, 3]);
+    assert_eq!(counts(&secured.load("32", "persons", "p.csv", &table, &[]).await.json(3)), [0, 3, 2]);
     assert_eq!(fs::read_to_string(secured.path("p.rejects.csv")).expect("a file"), corrected);
     let gbk = encoding_rs::GBK.encode(PERSONS).0;
     assert_eq!(counts(&secured.load("32", "persons", "copy.csv", gbk, &[]).await.json(0)), [0, 3, 0]);
@@ -180,6 +183,30 @@ async fn a_binding_is_finished_by_the_next_run_and_does_not_come_back() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn no_binding_is_loaded_that_has_ended_is_in_doubt_or_is_outdated() {
+    let secured = Secured::with_areas().await;
+    secured.load("32", "persons", "p.csv", PERSONS, &[]).await.done("");
+    let table =
+        |last: &str, rows: &str| format!("donor_certno,beneficiary_certno,kinship,since,{last}\n{rows}");
+    let ended = table("解除日期", "TEST-1,TEST-2,parent,2025-03-01,2026-06-01\n");
+    secured.load("32", "bindings", "ended.csv", ended, &[]).await.failed(2, "rows have ended");
+    let rows = "TEST-1,TEST-2,parent,2025-03-01,0\nTEST-3,TEST-2,parent,2025-03-01,1\nTEST-3,TEST-2,child,2026-03-01,1\n";
+    let report =
+        secured.load("32", "bindings", "r.csv", table("有效标志", rows), &["--count", "3"]).await.json(3);
+    assert_eq!((counts(&report), &report["skipped"]["rows"]), ([0, 0, 2], &json!(1)));
+    check_reasons(&report, &["lines 3 and 4 contradict"; 2]);
+
+    secured
+        .load("32", "bindings", "new.csv", table("有效标志", "TEST-1,TEST-2,parent,2025-03-01,0\n"), &[])
+        .await
+        .done("");
+    let old = table("导出时间", "TEST-1,TEST-2,parent,2025-03-01,2026-01-05 02:00:00\n");
+    secured.load("32", "bindings", "old.csv", old, &[]).await.failed(8, "is older than your last export");
+    assert!(secured.person("TEST-2").await.donors.is_empty());
+    secured.cluster.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_province_with_its_own_book_loads_only_frozen_money() {
     let secured = Secured::with_areas().await;
     let keeping = ["scheme", "keeping", "outside", "--province", "32", "--from", "soon"];
@@ -187,6 +214,9 @@ async fn a_province_with_its_own_book_loads_only_frozen_money() {
     secured.run("32", &["submit", "--file", &secured.path("keeping")]).await.done("account_keeping_set");
     secured.cluster.later(Duration::from_secs(61));
     secured.load("32", "persons", "p.csv", PERSONS, &[]).await.done("");
+    let report = secured.update("32", "TEST-1,310,320500,1,,\nTEST-8,310,320500,1,,\n", &[]).await.json(0);
+    assert_eq!(report["left_out"]["rows"], 1);
+    assert!(secured.cluster.client.person(id("TEST-8")).await.is_err(), "an export has enrolled a stranger");
     secured
         .load("32", "balances", "b.csv", "certno,balance\nTEST-1,1000\n", &[])
         .await
@@ -236,18 +266,22 @@ async fn a_load_that_was_killed_goes_on_days_later_with_the_same_counts() {
         _ if number.is_multiple_of(20) => format!("{},310,320500,1,2\n", person(number)),
         _ => format!("{},310,320500,4,0\n", person(number)),
     };
-    let table = |numbers: Vec<u64>| {
-        "person,insurance,area,status,balance\n".to_owned()
-            + &numbers.into_iter().map(row).collect::<String>()
-    };
     let before = dir.path().join("before.csv");
     let file = dir.path().join("all.csv");
-    fs::write(&before, table(vec![20, 4_020, 8_000])).expect("written");
-    let all = table((1..=12_000).collect());
-    fs::write(&file, &all).expect("written");
 
     for (kind, bytes, expected) in [("persons", 30_000, [597, 3, 11_400]), ("balances", 100_000, [597, 3, 0])]
     {
+        // A table of balances has no status.
+        let headings = if kind == "persons" {
+            "person,insurance,area,status,balance\n"
+        } else {
+            "person,a,b,c,balance\n"
+        };
+        let table =
+            |numbers: Vec<u64>| headings.to_owned() + &numbers.into_iter().map(row).collect::<String>();
+        fs::write(&before, table(vec![20, 4_020, 8_000])).expect("written");
+        let all = table((1..=12_000).collect());
+        fs::write(&file, &all).expect("written");
         cluster.gongji(["load", kind, text(&before), "--area", "320500"]).await.done("");
         let load = ["load", kind, text(&file), "--area", "320500", "-o", "json"];
         // The responses stop after so many bytes, once the accounts are listed. Further batches are

@@ -106,9 +106,17 @@ fn a_table_keeps_its_own_column_and_goes_on_after_a_bad_row() {
     let arguments = ["ids", "--person-key", "weak", "--with-column", "账号"];
     let output = person(dir.path(), &arguments, "身份证号,账号\nTEST-ID-****,006\nTEST-ID-000X,007\n");
     assert_eq!(output.out, format!("账号,person\n007,{ID}\n"));
-    assert!(output.code == 3 && output.err.contains("line 2: 身份证号: the number is masked"), "{output:?}");
+    assert!(
+        output.code == 3 && output.err.contains("line 2, column \"身份证号\": the number is masked"),
+        "{output:?}"
+    );
 
     let rows = (0..40_u64).map(|row| format!("{},{row}\n", 110_101_190_001_190_016 + 16 * row));
     let rounded = format!("certno,账号\n{}", rows.collect::<String>());
-    person(dir.path(), &arguments, &rounded).failed(2, "discard the output");
+    let output = person(dir.path(), &arguments, &rounded);
+    assert_eq!(
+        (output.code, output.out.as_str()),
+        (3, "账号,person\n"),
+        "not even those with a right check digit"
+    );
 }

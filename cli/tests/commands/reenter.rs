@@ -217,6 +217,8 @@ async fn prepare(one: &SingleNode, number: usize, kept: Kept) -> String {
 /// Writes the file of a case. Every other one has Chinese headings.
 fn write_rows(file: &Path, number: usize, rows: &[&str], today: &str) {
     let id = |name: &str| if name.len() == 1 { format!("{name}{number}") } else { name.to_owned() };
+    // Some files are written before their restore.
+    let soon = prost_types::Timestamp::from(SystemTime::now() + Duration::from_mins(30)).to_string();
     let mut lines = vec![[HEADINGS, CHINESE][number % 2].to_owned()];
     for row in rows {
         let words: Vec<&str> = row.split(' ').collect();
@@ -237,7 +239,7 @@ fn write_rows(file: &Path, number: usize, rows: &[&str], today: &str) {
             format!("{number}{}", value("card=", ""))
         };
         let patient = format!("N{number}{},01,TEST-ID-{card}", value("psn=", ""));
-        let times = format!("{} 23:59:59,{}", value("day=", today), value("exported=", "2098-01-05 08:00"));
+        let times = format!("{} 23:59:59,{}", value("day=", today), value("exported=", &soon));
         let aid = words[1].parse::<i64>().map_or(words[1].to_owned(), |yuan| format!("{yuan}.00"));
         let rest = format!("390,11,{ZHENGZHOU},{times},{}", value("family=", "0"));
         lines.push(format!("{},{ids},{patient},{aid},{rest}", value("at=", HOSPITAL)));

@@ -96,8 +96,12 @@ pub struct Agency {
     rule_level: u32,
     /// True if the province keeps its accounts in its own book.
     pub(crate) is_outside: bool,
+    /// True if it has chosen to let the ledger keep them for good, which then needs all its persons.
+    is_in_ledger: bool,
     /// True if an opening balance may follow other credits.
     pub(crate) allow_credited: bool,
+    /// The most that a file may stop, if the user has confirmed a number.
+    pub(crate) max_ended: Option<u64>,
     /// True if a load of persons has found that daily exports keep them current.
     pub(crate) has_exports: bool,
     pub(crate) clock: ClusterClock,
@@ -127,13 +131,21 @@ impl Agency {
             cluster: info.cluster.clone(),
             rule_level: info.rule_level,
             is_outside: province.accounts_outside,
+            is_in_ledger: !province.accounts_outside
+                && province.keeping_versions.last().is_some_and(|version| !version.outside),
             allow_credited: false,
+            max_ended: None,
             has_exports: false,
             clock,
             deadline,
             last_index: Cell::new(index),
             known_persons: None,
         })
+    }
+
+    /// True if the ledger keeps the province's accounts, and so needs all its persons.
+    pub fn needs_all_persons(&self) -> bool {
+        self.is_in_ledger
     }
 
     /// True if the rules of a level are in force.

@@ -1,9 +1,9 @@
 //! A row of balances: a credit whose reference follows from the person.
 
 use crate::agency::{Agency, describe_refusal, run_concurrently};
-use crate::book::BookRows;
-use crate::book::cells::PERSON;
+use crate::kinds::{self, PERSON, TableKind};
 use crate::row::{LoadRow, ReadRow, Verdict};
+use crate::table::{Rows, Table};
 use client::v1::transaction::Call;
 use client::{Reason, v1};
 use provinces::areas;
@@ -18,31 +18,23 @@ pub struct BalanceRow {
 }
 
 impl ReadRow for BalanceRow {
-    const LAYOUTS: &[&[&str]] =
-        &[&["certno", "balance"], &["person", "balance"], &["certno", "amount"], &["person", "amount"]];
-    const AMOUNT_COLUMNS: &[&str] = &["balance", "amount"];
+    const KIND: &TableKind = &kinds::BALANCES;
 
-    fn read(rows: &BookRows) -> Result<BalanceRow, String> {
-        let column = rows
-            .first_of(Self::AMOUNT_COLUMNS)
-            .expect("a table is only opened if it has a column of amounts");
-        Ok(BalanceRow { person: rows.person(PERSON)?, fen: rows.non_negative_fen(column)? })
-    }
-
-    fn key(&self) -> u128 {
-        self.person.as_u128()
+    fn read(rows: &Rows) -> Result<BalanceRow, String> {
+        Ok(BalanceRow { person: rows.person(PERSON)?, fen: rows.non_negative_fen(rows.filled("balance")?)? })
     }
 }
 
 impl LoadRow for BalanceRow {
     const NAME: &str = "balances";
+    const TABLE: v1::ExportTable = v1::ExportTable::Balances;
     const MAX_BATCHES_IN_FLIGHT: usize = 4;
 
     fn loaded_before(fen: i64) -> Verdict {
         if fen == 0 { Verdict::Zero } else { Verdict::AlreadyPresent(String::new()) }
     }
 
-    async fn prepare(agency: &mut Agency, rows: u64) -> Result<(), CliError> {
+    async fn prepare(agency: &mut Agency, table: &Table) -> Result<(), CliError> {
         if agency.is_outside {
             let what = tr!(
                 "province {} keeps its accounts in its own book; nothing was sent",
@@ -52,7 +44,7 @@ impl LoadRow for BalanceRow {
                 .because(tr!("the ledger gets no balances from it, only the money that is frozen for quotas"))
                 .next("gongji load bindings --help"));
         }
-        agency.load_known_persons(rows, |account| yuan::parse(&account.credited) != Some(0)).await
+        agency.load_known_persons(table.count(), |account| yuan::parse(&account.credited) != Some(0)).await
     }
 
     async fn load(agency: &Agency, rows: &[BalanceRow]) -> Result<Vec<Verdict>, CliError> {

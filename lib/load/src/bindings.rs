@@ -1,14 +1,15 @@
 //! A row of bindings: a relation, and then its quota if it has one.
 
 use crate::agency::{Agency, describe_refusal, optional, run_concurrently};
-use crate::book::BookRows;
-use crate::book::cells::{BENEFICIARY, DONOR, YES_OR_NO};
+use crate::kinds::{self, BENEFICIARY, DONOR, TableKind};
 use crate::row::{LoadRow, ReadRow, Verdict};
+use crate::table::Rows;
 use client::v1::hint::Kind;
 use client::v1::transaction::Call;
 use client::{Kinship, Reason, Refused, v1};
 use runtime::CliError;
-use spreadsheet::{text, yuan};
+use spreadsheet::text::parse_exported_day;
+use spreadsheet::yuan;
 use uuid::Uuid;
 
 const KINSHIPS: &[(Kinship, &[&str])] = &[
@@ -55,36 +56,26 @@ struct ImportedRelation {
 }
 
 impl ReadRow for BindingRow {
-    const LAYOUTS: &[&[&str]] = &[
-        &["donor_certno", "beneficiary_certno", "kinship", "since"],
-        &["donor", "beneficiary", "kinship", "since"],
-        &["donor", "beneficiary_certno", "kinship", "since"],
-        &["donor_certno", "beneficiary", "kinship", "since"],
-    ];
-    const AMOUNT_COLUMNS: &[&str] = &["quota", "frozen", "amount"];
+    const KIND: &TableKind = &kinds::BINDINGS;
 
-    fn read(rows: &BookRows) -> Result<BindingRow, String> {
+    fn read(rows: &Rows) -> Result<BindingRow, String> {
         let donor = rows.person(DONOR)?;
         let beneficiary = rows.person(BENEFICIARY)?;
         let kinship =
             rows.word("kinship", || tr!("the kinship in words, such as spouse, parent or child"), KINSHIPS)?;
         let since =
-            rows.value("since", || tr!("a day with the year first, such as 2025-03-01"), parse_day)?;
-        let quota = match rows.first_of(Self::AMOUNT_COLUMNS) {
-            Some(column) => optional_fen(rows, column)?.unwrap_or_default(),
-            None => 0,
-        };
+            rows.read("since", || tr!("a day with the year first, such as 2025-03-01"), parse_exported_day)?;
+        let optional_fen = |name| rows.if_filled(name, |name| rows.non_negative_fen(name));
+        let quota = optional_fen("quota")?.unwrap_or_default();
 
-        let limit = |name| optional_fen(rows, name).map(|fen| fen.map(|fen| yuan::text(fen.into())));
+        let limit = |name| optional_fen(name).map(|fen| fen.map(|fen| yuan::text(fen.into())));
         let limits = v1::DirectLimits { payment_max: limit("payment_max")?, month_max: limit("month_max")? };
-        let direct = rows.word("direct", || tr!("yes or no"), YES_OR_NO)?;
+        let direct = rows.flag("direct")?;
         if direct && quota > 0 || !direct && limits != v1::DirectLimits::default() {
             return Err(tr!("direct aid has no quota, and only direct aid has limits"));
         }
-        let freeze = if quota > 0 { rows.text("freeze") } else { String::new() };
-        if !freeze.is_empty()
-            && (wire::reference_from_proto("", &freeze).is_err() || !rows.is_intact("freeze"))
-        {
+        let freeze = if quota > 0 { rows.text("freeze").into_owned() } else { String::new() };
+        if !freeze.is_empty() && wire::reference_from_proto("", &freeze).is_err() {
             let expected = tr!("a text of 1 to 64 letters, digits and -_./: that is no identity number");
             return Err(rows.invalid_cell_error("freeze", &expected));
         }
@@ -94,11 +85,6 @@ impl ReadRow for BindingRow {
         }
         Ok(BindingRow { donor, beneficiary, kinship, since, direct: direct.then_some(limits), quota, freeze })
     }
-
-    fn key(&self) -> u128 {
-        let hash = blake3::hash(&[*self.donor.as_bytes(), *self.beneficiary.as_bytes()].concat());
-        u128::from_le_bytes(*hash.as_bytes().first_chunk().expect("the hash has at least 16 bytes"))
-    }
 }
 
 /// Stands for the row of a call whose answer does not matter.
@@ -106,12 +92,9 @@ const NO_ROW: usize = usize::MAX;
 
 impl LoadRow for BindingRow {
     const NAME: &str = "bindings";
+    const TABLE: v1::ExportTable = v1::ExportTable::Bindings;
     // The order of a beneficiary's relations is the order in which they pay.
     const MAX_BATCHES_IN_FLIGHT: usize = 1;
-
-    async fn prepare(_agency: &mut Agency, _rows: u64) -> Result<(), CliError> {
-        Ok(())
-    }
 
     async fn load(agency: &Agency, rows: &[BindingRow]) -> Result<Vec<Verdict>, CliError> {
         if let Some(row) = rows.iter().find(|row| agency.is_outside && row.quota > 0)
@@ -119,10 +102,8 @@ impl LoadRow for BindingRow {
         {
             let message =
                 tr!("this certificate may not fund quotas, because only a system can vouch for frozen money");
-            return Err(CliError::new(runtime::Exit::NotAllowed, message).next(tr!(
-                "run the same command with the certificate province/{}",
-                agency.scope.province()
-            )));
+            return Err(CliError::new(runtime::Exit::NotAllowed, message)
+                .next(tr!("run the same command with the certificate loader/{}", agency.scope.province())));
         }
         let mut verdicts = run_concurrently(rows.iter().map(|row| row.rejection(agency))).await?;
 
@@ -343,20 +324,5 @@ impl BindingRow {
             booking.person == self.donor.to_string()
                 && yuan::parse(&booking.amount) == Some(self.quota.into())
         }))
-    }
-}
-
-/// An amount in fen. None if the cell is empty.
-fn optional_fen(rows: &BookRows, name: &str) -> Result<Option<i64>, String> {
-    if rows.text(name).is_empty() { Ok(None) } else { rows.non_negative_fen(name).map(Some) }
-}
-
-/// Parses a day, also as databases write it: with a time, or as `20250301` or `20250301093000`.
-pub(crate) fn parse_day(cell: &str) -> Option<String> {
-    let date = cell.split([' ', 'T']).next().unwrap_or_default();
-    if matches!(date.len(), 8 | 14) && date.bytes().all(|byte| byte.is_ascii_digit()) {
-        text::parse_day(&format!("{}-{}-{}", &date[..4], &date[4..6], &date[6..8]))
-    } else {
-        text::parse_day(cell).or_else(|| text::parse_day(date))
     }
 }

@@ -1,9 +1,11 @@
 //! A row of institutions: a hospital or a pharmacy with its area, and whether it takes payments.
 
 use crate::agency::{Agency, describe_refusal, optional, run_concurrently};
-use crate::book::BookRows;
-use crate::persons::{is_void, parse_area};
+use crate::kinds::{self, INSTITUTION_AREAS, TableKind};
 use crate::row::{LoadRow, ReadRow, Verdict};
+use crate::stops::Stops;
+use crate::table::{Rows, Table};
+use crate::update::read_area;
 use client::v1::transaction::Call;
 use client::{Reason, v1};
 use runtime::CliError;
@@ -22,6 +24,11 @@ const MUNICIPALITIES: [u64; 4] = [11, 12, 31, 50];
 /// The age from which an export may be yesterday's, and so changes no institution that the ledger has.
 const MAX_AGE: Duration = Duration::from_hours(20);
 
+/// By default, a file may stop one in so many of the institutions that take payments.
+const INSTITUTIONS_PER_STOP: u64 = 100;
+/// The most lines that a message lists.
+const MAX_LISTED_LINES: usize = 20;
+
 /// A designated institution.
 pub struct InstitutionRow {
     code: String,
@@ -33,41 +40,34 @@ pub struct InstitutionRow {
 }
 
 impl ReadRow for InstitutionRow {
-    const LAYOUTS: &[&[&str]] =
-        &[&["institution", "area"], &["institution", "fix_blng_admdvs"], &["institution", "insuplc_admdvs"]];
-    const AMOUNT_COLUMNS: &[&str] = &[];
+    const KIND: &TableKind = &kinds::INSTITUTIONS;
 
-    fn read(rows: &BookRows) -> Result<InstitutionRow, String> {
-        let code = rows.value(
+    fn read(rows: &Rows) -> Result<InstitutionRow, String> {
+        let code = rows.read(
             "institution",
             || tr!("H or P and eleven digits, such as H41010000001"),
             |text| Some(wire::institution_from_proto("", &text.to_uppercase()).ok()?.as_str().to_owned()),
         )?;
-        let column = rows.first_of(&["area", "fix_blng_admdvs", "insuplc_admdvs"]).unwrap_or("area");
-        let place =
-            rows.value(column, || tr!("the six digits of a pooling area, such as 320500"), parse_area)?;
+        let place = read_area(rows, rows.first_of(INSTITUTION_AREAS).unwrap_or("area"))?;
         let status = rows.has("status").then(|| rows.word("status", || tr!("normal or stopped"), STATUSES));
-        let is_open = if is_void(rows)? { Some(false) } else { status.transpose()? };
+        let is_open = if rows.is_void()? { Some(false) } else { status.transpose()? };
         let is_open = is_open.or(rows.has("vali_flag").then_some(true));
-        let age = rows.exported_at()?.or(rows.written_at()).and_then(|time| time.elapsed().ok());
+        let age = rows.exported_at()?.unwrap_or(rows.table().exported_at()).elapsed().ok();
         Ok(InstitutionRow { code, place, is_open, is_outdated: age > Some(MAX_AGE) })
-    }
-
-    fn key(&self) -> u128 {
-        self.code.bytes().fold(0, |key, byte| key << 8 | u128::from(byte))
     }
 }
 
 impl LoadRow for InstitutionRow {
     const NAME: &str = "institutions";
+    const TABLE: v1::ExportTable = v1::ExportTable::Institutions;
     const MAX_BATCHES_IN_FLIGHT: usize = 4;
 
-    async fn prepare(agency: &mut Agency, _rows: u64) -> Result<(), CliError> {
+    async fn prepare(agency: &mut Agency, table: &Table) -> Result<(), CliError> {
         if agency.scope.is_province() {
-            return Ok(());
+            return check_stops(agency, table).await;
         }
         Err(CliError::usage(tr!("institutions are registered by their province; nothing was sent"))
-            .next(tr!("use the certificate province/{}", agency.scope.province())))
+            .next(tr!("use the certificate loader/{}", agency.scope.province())))
     }
 
     async fn load(agency: &Agency, rows: &[InstitutionRow]) -> Result<Vec<Verdict>, CliError> {
@@ -149,6 +149,36 @@ impl InstitutionRow {
             wallet_open,
         }))
     }
+}
+
+/// Fails if a file would stop more institutions than is plausible, or than was confirmed.
+async fn check_stops(agency: &Agency, table: &Table) -> Result<(), CliError> {
+    let known = agency.reader().institutions(agency.scope.province()).all().await?;
+    let open: BTreeSet<String> =
+        known.into_iter().filter(|known| known.wallet_open).map(|known| known.institution).collect();
+    let mut lines = Vec::new();
+    let mut rows = table.rows()?;
+    while rows.advance()? {
+        if let Ok(Some(row)) = rows.parse(InstitutionRow::read)
+            && row.is_open == Some(false)
+            && !row.is_outdated
+            && open.contains(&row.code)
+        {
+            lines.push(rows.line().to_string());
+        }
+    }
+    let count = lines.len() as u64;
+    let first = lines[..lines.len().min(MAX_LISTED_LINES)].join(&tr!(", "));
+    let explain = |limit| {
+        tr!(
+            "{count} institutions would take no more payments, and the limit is {limit}. The first lines are {first}",
+            count,
+            limit,
+            first
+        )
+    };
+    let stops = Stops { count, one_in: INSTITUTIONS_PER_STOP, confirmed: agency.max_ended };
+    stops.check(table, async { Ok(open.len() as u64) }, explain).await
 }
 
 /// The registered area with this code, or else the city that has this district.

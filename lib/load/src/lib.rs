@@ -1,22 +1,20 @@
-//! Loads the persons, balances, bindings and institutions of a province's book into the ledger, from a csv file or a workbook.
+//! Reads the tables that offices hand in, and loads the persons, balances, bindings and institutions of a province's book into
+//! the ledger. [`kinds`] declares each table, and [`Table`] reads it from a csv file or a workbook.
 //!
 //! ```no_run
-//! use load::{Agency, Book, CheckedFile, LoadOptions, PersonRow, ReadRow, Silent};
+//! use load::{Agency, LoadOptions, PersonRow, Silent, Table, TableOptions, kinds};
 //! use std::future::pending;
 //! use std::path::Path;
 //!
 //! async fn load_persons(agency: Agency) -> Result<(), Box<dyn std::error::Error>> {
-//!     let mut book = Book::open(Path::new("persons.csv"), None, PersonRow::LAYOUTS)?;
-//!     book.lock()?;
-//!     let checked = CheckedFile::read::<PersonRow>(&mut book, &Silent)?;
-//!     let options = LoadOptions::default();
-//!     let report = load::run::<PersonRow>(&book, &checked, agency, &options, &Silent, pending()).await?;
+//!     let table = Table::open(Path::new("persons.csv"), &kinds::PERSONS, TableOptions::for_lookups(None), &Silent)?;
+//!     let report = load::run::<PersonRow>(&table, agency, &LoadOptions::default(), &Silent, pending()).await?;
 //!     assert_eq!(report.tally.rejected.rows, 0);
 //!     Ok(())
 //! }
 //! ```
 //!
-//! A load reads its file three times. [`CheckedFile::read`] checks all of it before anything is sent. [`run`] then sends
+//! A load reads its file three times. [`Table::open`] checks all of it before anything is sent. [`run`] then sends
 //! it a batch at a time, and notes each finished batch in a progress file. Last, it copies the rejected rows to a file of
 //! their own.
 //!
@@ -29,38 +27,38 @@
 #[macro_use]
 extern crate i18n;
 
+mod age;
 mod agency;
 mod balances;
 mod bindings;
-pub mod book;
-mod check;
-mod documents;
 mod institutions;
+pub mod kinds;
 pub mod list;
 mod observer;
 mod output;
 mod persons;
 mod progress;
 mod row;
-mod row_limit;
 mod scope;
 mod send;
 pub mod sorter;
+mod stops;
+mod table;
 pub mod update;
 
 pub use agency::{Agency, ClusterClock};
 pub use balances::BalanceRow;
 pub use bindings::BindingRow;
-pub use book::Book;
-pub use check::CheckedFile;
-pub use documents::{DocumentReader, Rounding};
 pub use institutions::InstitutionRow;
 pub use observer::{Observer, PassProgress, Silent};
 pub use output::write_ids;
 pub use persons::PersonRow;
 pub use row::{LoadRow, LoadTally, ReadRow, RowSum, Verdict};
 pub use scope::Scope;
+pub use table::{Rows, Table, TableOptions};
 
+use age::Export;
+use identity::PersonKey;
 use progress::{LoadHeader, LoadProgress};
 use runtime::{CliError, Exit};
 use std::path::{Path, PathBuf};
@@ -74,6 +72,8 @@ pub struct LoadOptions {
     pub restart: bool,
     /// True if an opening balance may be booked to an account that has had other credits.
     pub allow_credited: bool,
+    /// The most institutions that the file may stop, if the user has confirmed a number.
+    pub max_ended: Option<u64>,
 }
 
 /// The result of a load or of a dry run.
@@ -89,48 +89,55 @@ pub struct LoadReport {
 /// # Errors
 /// The load has not finished. Another call resumes it, and does nothing twice.
 pub async fn run<R: LoadRow>(
-    book: &Book,
-    checked: &CheckedFile,
+    table: &Table,
     mut agency: Agency,
     options: &LoadOptions,
     observer: &dyn Observer,
     interrupted: impl Future<Output = ()>,
 ) -> Result<LoadReport, CliError> {
     agency.allow_credited = options.allow_credited;
-    R::prepare(&mut agency, checked.count).await?;
+    agency.max_ended = options.max_ended;
+    Export { file: table, table: R::TABLE, agency: &agency }.check_age(false).await?;
+    R::prepare(&mut agency, table).await?;
 
-    let header = LoadHeader::new(book.fingerprint()?, &agency);
-    let mut progress = LoadProgress::open(&book.path, R::NAME, header, options, observer)?;
+    let fingerprint =
+        format!("{} {}", table.hash()?, table.key().map(PersonKey::fingerprint).unwrap_or_default());
+    let header = LoadHeader::new(fingerprint, &agency);
+    let mut progress = LoadProgress::open(&table.path, R::NAME, header, options, observer)?;
     let sent = tokio::select! {
-    sent = send::send_all::<R>(book, checked, &agency, &mut progress, observer) => sent,
+    sent = send::send_all::<R>(table, &agency, &mut progress, observer) => sent,
     () = interrupted => Err(CliError::new(Exit::Interrupted, tr!("the load was interrupted"))),
     };
-    sent.map_err(|error| explain_unfinished(error, progress.tally.rows(), checked.count))?;
+    sent.map_err(|error| explain_unfinished(error, progress.tally.rows(), table.count()))?;
 
     let mut rejects = None;
     if progress.tally.rejected.rows > 0 {
         let mut reasons = progress.reasons()?;
-        rejects = output::write_rejects(book, checked, options.rejects.as_deref(), observer, |rows| {
+        rejects = output::write_rejects(table, options.rejects.as_deref(), observer, |rows| {
             reasons.take(rows.line())
         })?;
     }
+    Export { file: table, table: R::TABLE, agency: &agency }.report(progress.tally.rejected.rows).await?;
     progress.finish()?;
     Ok(LoadReport { tally: progress.tally, rejects })
 }
 
 /// Sends nothing, and writes the rows that cannot be read to `rejects`. The other rows count as loaded.
 pub fn dry_run<R: ReadRow>(
-    book: &Book,
-    checked: &CheckedFile,
+    table: &Table,
     rejects: Option<&Path>,
     observer: &dyn Observer,
 ) -> Result<LoadReport, CliError> {
     let mut tally = LoadTally::default();
-    let rejects = output::write_rejects(book, checked, rejects, observer, |rows| {
-        let reason = checked.row::<R>(rows).err();
-        let verdict = reason.clone().map_or(Verdict::Loaded, Verdict::Rejected);
-        tally.count(&verdict, row::row_amount::<R>(rows).unwrap_or_default());
-        Ok(reason)
+    let rejects = output::write_rejects(table, rejects, observer, |rows| {
+        let row = rows.parse(R::read);
+        let verdict = match &row {
+            Ok(Some(_)) => Verdict::Loaded,
+            Ok(None) => Verdict::Skipped,
+            Err(reason) => Verdict::Rejected(reason.clone()),
+        };
+        tally.count(&verdict, rows.amount().unwrap_or_default());
+        Ok(row.err())
     })?;
     Ok(LoadReport { tally, rejects })
 }

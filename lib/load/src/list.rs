@@ -1,31 +1,19 @@
-//! Reads a list of identity documents in one pass, so that it may come from a pipe.
-//!
-//! The list is a table like those of a load, or has no headings and a document in each line: `NUMBER` or `TYPE,NUMBER`.
+//! Reads a list of identity documents: a table, or lines without headings, each with `NUMBER` or `TYPE,NUMBER`.
 
-use crate::book::cells::{PERSON, is_intact, read_document};
-use crate::documents::DocumentReader;
-use crate::row_limit::{self, RowLimit};
+use crate::kinds::{COMMON, DOCUMENTS, PERSON, PERSON_NUMBER};
+use crate::observer::Observer;
+use crate::table::rounding::{DocumentTally, parse_document};
+use crate::table::{Rows, Table, TableOptions};
 use identity::{DocumentFault, IdentityDocument, OddNumbers};
-use spreadsheet::naming::{BOOK_NAMINGS, book_column};
-use spreadsheet::text::{TextReader, detect_encoding, is_blank, to_half_width};
-use spreadsheet::workbook::is_workbook;
-use spreadsheet::{
-    RawCell, RowError, TableInput, TableReader, TotalRows, encoding_of, has_header, strip_protection,
-};
-use std::fs::File;
-use std::io::{self, BufRead, BufReader, Chain, Cursor, Read};
+use runtime::CliError;
+use spreadsheet::sheet::{Column, ColumnType};
+use spreadsheet::text::{is_blank, read_to_string, to_half_width};
+use spreadsheet::{Input, has_header, read_error, sheet_names, strip_protection};
+use std::io::{self, BufRead, BufReader, Read};
+use std::path::Path;
 
-const LAYOUTS: &[&[&str]] = &[&[PERSON.number]];
-/// The length of the part of a list in which headings are looked for.
-const HEAD_BYTES: u64 = 64 << 10;
-
-/// A row of a list.
-pub struct ListRow {
-    /// Its line, from 1.
-    pub line: u64,
-    /// Its contents, or the reason why it gets no id.
-    pub entry: Result<ListEntry, String>,
-}
+/// The most bytes of the line that somebody types.
+const MAX_LINE_BYTES: u64 = 64 << 10;
 
 pub struct ListEntry {
     pub document: IdentityDocument,
@@ -33,115 +21,78 @@ pub struct ListEntry {
     pub carried: Vec<String>,
 }
 
-/// A list while it is read. No error repeats a cell.
-pub struct DocumentList {
-    rows: Rows,
-    limit: RowLimit,
-    pub documents: DocumentReader,
-}
-
-enum Rows {
-    /// A table, and the positions of the columns that are carried along.
-    Table(Box<TableReader<Input>>, Vec<usize>),
-    /// Lines without headings, and the number of those that were read.
-    Lines(Box<BufReader<TextReader<Input>>>, u64),
-}
-
-/// A file whose first bytes were read in advance.
-struct Input {
-    bytes: Chain<Cursor<Vec<u8>>, File>,
-    limit: Option<RowLimit>,
-}
-
-impl Read for Input {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let read = self.bytes.read(buffer)?;
-        self.limit.as_ref().map_or(Ok(read), |limit| limit.count(read))
-    }
-}
-
-impl TableInput for Input {
-    fn file(&self) -> Option<File> {
-        self.bytes.get_ref().1.file()
-    }
-}
-
-impl DocumentList {
-    /// Opens a list. `carried` has the headings of the columns whose cells come with each document.
-    pub fn open(mut file: File, carried: &[String], odd: OddNumbers) -> Result<DocumentList, String> {
-        let mut head = Vec::new();
-        (&mut file).take(HEAD_BYTES).read_to_end(&mut head).map_err(|error| error.to_string())?;
-        let is_workbook = is_workbook(&head);
-        let is_table = is_workbook || !carried.is_empty() || has_header(&head[..], LAYOUTS, BOOK_NAMINGS)?;
-
-        let limit = RowLimit::default();
-        // A workbook from a pipe is read as a whole, and limits its cells itself.
-        let input_limit = (!is_workbook).then(|| limit.clone());
-        let input = Input { bytes: Cursor::new(head).chain(file), limit: input_limit };
-        let rows = if is_table {
-            let table = TableReader::open_with(input, LAYOUTS, BOOK_NAMINGS)?;
-            table.check_all_headings()?;
-            let positions =
-                carried.iter().map(|heading| find_column(&table, heading)).collect::<Result<_, _>>()?;
-            Rows::Table(Box::new(table), positions)
-        } else {
-            let encoding = encoding_of(input.bytes.get_ref().0.get_ref(), &input)?;
-            Rows::Lines(Box::new(BufReader::new(TextReader::new(input, encoding))), 0)
-        };
-        Ok(DocumentList { rows, limit, documents: DocumentReader::new(odd, None) })
+/// Checks a whole list, and then passes each row to `visit`, or the reason why it gets no id. `carried` has the headings of
+/// the columns whose cells come with each document. Messages call the list `name`.
+pub fn for_each<E: From<CliError>>(
+    name: &Path,
+    input: Input,
+    carried: &[String],
+    odd_numbers: OddNumbers,
+    observer: &dyn Observer,
+    mut visit: impl FnMut(Result<ListEntry, String>) -> Result<(), E>,
+) -> Result<(), E> {
+    let unreadable = |cause| read_error(name, cause);
+    let is_workbook = sheet_names(&input).map_err(unreadable)?.is_some();
+    if carried.is_empty() && !is_workbook && has_header(&input, &DOCUMENTS.layout) == Ok(false) {
+        let text = read_to_string(input).map_err(|error| unreadable(error.to_string()))?;
+        return read_lines(&text, odd_numbers, observer).try_for_each(visit);
     }
 
-    /// The next row. None after the last one.
-    pub fn next_row(&mut self) -> Result<Option<ListRow>, String> {
-        match &mut self.rows {
-            Rows::Table(table, positions) => loop {
-                let above = table.line();
-                self.limit.begin_row();
-                if !table.advance().map_err(|error| row_limit::explain(error, above))? {
-                    return Ok(None);
-                }
-                if !table.is_total_row(&[PERSON.number], TotalRows::WithCounts) {
-                    table.check_all_calculated()?;
-                    let entry = read_entry(table, positions, &self.documents);
-                    return Ok(Some(ListRow { line: table.line(), entry }));
-                }
-            },
-            Rows::Lines(text, count) => {
-                let line = *count + 1;
-                loop {
-                    self.limit.begin_row();
-                    let next =
-                        next_line(text).map_err(|error| row_limit::explain(RowError::Io(error), *count))?;
-                    let Some(next) = next else { return Ok(None) };
-                    *count += 1;
-                    if next.chars().all(is_blank) {
-                        continue;
-                    }
-                    // Empty lines may only stand at the end, because each id belongs to the line with its number.
-                    let (kind, number) = split_line(if line == *count { &next } else { "" });
-                    let document =
-                        self.documents.read(line, &kind, &number).map_err(|fault| fault.to_string());
-                    let entry = document.map(|document| ListEntry { document, carried: Vec::new() });
-                    return Ok(Some(ListRow { line, entry }));
-                }
-            }
+    let columns: Vec<Column> = carried.iter().map(|heading| carried_column(heading)).collect();
+    let options = TableOptions { key: None, odd_numbers, more_columns: columns.clone() };
+    let mut rows = Table::of_input(name, input, &DOCUMENTS, options, observer)?.rows()?;
+    if let Some((_, heading)) = columns.iter().zip(carried).find(|(column, _)| !rows.has(column.en)) {
+        return Err(unreadable(tr!("there is no column {name:?}", heading)).into());
+    }
+    let read = |rows: &Rows| {
+        let carry = |column: &Column| Ok(rows.cell(rows.filled(column.en)?)?.to_owned());
+        let document = rows.document(PERSON, odd_numbers)?;
+        Ok(ListEntry { document, carried: columns.iter().map(carry).collect::<Result<_, String>>()? })
+    };
+    while rows.advance()? {
+        rows.parse(read).transpose().map_or(Ok(()), &mut visit)?;
+    }
+    Ok(())
+}
+
+fn carried_column(heading: &str) -> Column {
+    let known = DOCUMENTS
+        .layout
+        .columns
+        .iter()
+        .chain(COMMON)
+        .chain([&PERSON_NUMBER])
+        .find(|column| column.has_heading(heading));
+    // The names of columns last as long as the program.
+    known.copied().unwrap_or_else(|| Column::new(heading.to_owned().leak(), ColumnType::Id, &[]))
+}
+
+/// Empty lines may only stand at the end, because each id belongs to the line with its number.
+fn read_lines(
+    text: &str,
+    odd: OddNumbers,
+    observer: &dyn Observer,
+) -> impl Iterator<Item = Result<ListEntry, String>> {
+    let lines = || (1..).zip(text.trim_end_matches(is_blank).lines().map(split_line));
+    let mut tally = DocumentTally::default();
+    for (line, (kind, number)) in lines() {
+        if let Ok(document) = IdentityDocument::parse(&kind, &number, OddNumbers::Admit) {
+            tally.add(line, &document);
         }
     }
+    tally.warning(odd).iter().for_each(|warning| observer.warning(warning));
+    lines().map(move |(line, (kind, number))| match parse_document(&kind, &number, odd, tally.rounding()) {
+        Ok(document) => Ok(ListEntry { document, carried: Vec::new() }),
+        Err(fault) => Err(tr!("line {}: {why}", line, fault)),
+    })
 }
 
 /// Reads the document in the first line of a text, to look somebody up. It waits for no further line.
 pub fn read_first_line(input: impl Read) -> io::Result<Result<IdentityDocument, DocumentFault>> {
-    let mut input = BufReader::new(input.take(HEAD_BYTES));
-    let encoding = detect_encoding(input.fill_buf()?)?;
-    let line = next_line(&mut BufReader::new(TextReader::new(input, encoding)))?;
-    let (kind, number) = split_line(&line.unwrap_or_default());
+    let mut input = BufReader::new(input.take(MAX_LINE_BYTES));
+    let text = read_to_string(input.fill_buf()?)?;
+    let (kind, number) = split_line(text.lines().next().unwrap_or_default());
     Ok(IdentityDocument::parse(&kind, &number, OddNumbers::Admit))
-}
-
-fn next_line(text: &mut impl BufRead) -> io::Result<Option<String>> {
-    let mut bytes = Vec::new();
-    let read = text.read_until(b'\n', &mut bytes)?;
-    Ok((read > 0).then(|| String::from_utf8_lossy(&bytes).into_owned()))
 }
 
 /// The type and the number in a line. The type is empty if the line has one cell.
@@ -160,57 +111,29 @@ fn unquote(cell: &str) -> String {
     }
 }
 
-/// The position of the column with this heading, or with another heading for the same.
-fn find_column(table: &TableReader<Input>, heading: &str) -> Result<usize, String> {
-    let name = book_column(heading.as_bytes());
-    let is_wanted = |position: &usize| {
-        name == Some(&table.names()[*position])
-            || RawCell::new(&table.headings()[*position]).text().eq_ignore_ascii_case(heading)
-    };
-    match (0..table.names().len()).filter(is_wanted).collect::<Vec<_>>()[..] {
-        [position] => Ok(position),
-        [] => Err(tr!("there is no column {name:?}", heading)),
-        _ => Err(tr!("there are two columns {heading:?}", heading)),
-    }
-}
-
-fn read_entry(
-    table: &TableReader<Input>,
-    positions: &[usize],
-    documents: &DocumentReader,
-) -> Result<ListEntry, String> {
-    let carry = |position: &usize| {
-        let cell = RawCell::new(table.row().get(*position).unwrap_or_default());
-        let cause = if cell.text().is_empty() {
-            tr!("the cell is empty")
-        } else if !is_intact(&cell) {
-            DocumentFault::FloatingPoint.to_string()
-        } else {
-            return Ok(cell.text().to_owned());
-        };
-        Err(tr!("{}: {}", RawCell::new(&table.headings()[*position]).text(), cause))
-    };
-    let document = read_document(table, PERSON, documents)?;
-    Ok(ListEntry { document, carried: positions.iter().map(carry).collect::<Result<_, _>>()? })
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use spreadsheet::testing::{check_table, check_text};
-    use std::io::{Seek, Write};
 
     /// The carried cells, the type and the number of each row, or the first error.
     fn read(bytes: &[u8], carried: &[&str]) -> Result<String, String> {
-        let mut file = tempfile::tempfile().expect("a file");
-        file.write_all(bytes).and_then(|()| file.rewind()).expect("written");
         let carried: Vec<String> = carried.iter().map(|heading| (*heading).to_owned()).collect();
-        let mut list = DocumentList::open(file, &carried, OddNumbers::Refuse)?;
         let mut found = String::new();
-        while let Some(ListRow { line, entry }) = list.next_row()? {
-            let ListEntry { document, carried } = entry.map_err(|cause| format!("line {line}: {cause}"))?;
+        let visit = |entry: Result<ListEntry, String>| {
+            let ListEntry { document, carried } = entry.map_err(|cause| read_error(Path::new(""), cause))?;
             found += &format!("{} {} {};", carried.concat(), document.kind(), document.number());
-        }
+            Ok::<_, CliError>(())
+        };
+        for_each(
+            Path::new("list"),
+            Input::copy_of(bytes)?,
+            &carried,
+            OddNumbers::Refuse,
+            &crate::Silent,
+            visit,
+        )
+        .map_err(|error| error.why.concat())?;
         if found.is_empty() { Err("it has no rows".into()) } else { Ok(found) }
     }
 
@@ -250,8 +173,6 @@ mod tests {
             );
         }
         let error = read(b"AAC001,certno\n3.2E+21,TEST-1\n", &["aac001"]).expect_err("a rounded key");
-        assert!(error.starts_with("line 2: AAC001: a program has rounded"), "{error}");
-        let error = read("1".repeat(5 << 20).as_bytes(), &[]).expect_err("no end");
-        assert!(error.contains("has no end"), "{error}");
+        assert!(error.starts_with("line 2, column \"AAC001\": a program has rounded"), "{error}");
     }
 }

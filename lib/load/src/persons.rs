@@ -1,35 +1,16 @@
 //! A row of persons: an enrolment, and then the status if it is not normal.
 
 use crate::agency::{Agency, Presence, describe_refusal, run_concurrently};
-use crate::book::BookRows;
-use crate::book::cells::{PERSON, YES_OR_NO};
+use crate::kinds::{self, PERSON, TableKind};
 use crate::row::{LoadRow, ReadRow, Verdict};
+use crate::table::{Rows, Table};
+use crate::update::Facts;
 use client::v1::transaction::Call;
 use client::{Insurance, InsuranceStatus as Status, Outcome, Reason, v1};
 use ledger::rules::insurer::Present;
-use provinces::areas;
 use runtime::CliError;
 use std::time::UNIX_EPOCH;
 use uuid::Uuid;
-
-pub(crate) const INSURANCES: &[(Insurance, &[&str])] = &[
-    (
-        Insurance::Employee,
-        &["310", "employee", "职工", "职工医保", "职工基本医疗保险", "城镇职工基本医疗保险"],
-    ),
-    (
-        Insurance::Resident,
-        &["390", "resident", "居民", "居民医保", "城乡居民", "城乡居民医保", "城乡居民基本医疗保险"],
-    ),
-];
-pub(crate) const STATUSES: &[(Status, &[&str])] = &[
-    (Status::Normal, &["1", "normal", "正常", "正常参保", "参保", "参保缴费"]),
-    (Status::Stopped, &["2", "stopped", "停保", "暂停", "暂停参保", "暂停缴费", "中断"]),
-    (Status::Arrears, &["arrears", "欠费"]),
-    (Status::Frozen, &["frozen", "冻结"]),
-    (Status::Terminated, &["4", "terminated", "终止", "终止参保"]),
-    (Status::Deceased, &["deceased", "死亡"]),
-];
 
 /// A person with their insurance.
 pub struct PersonRow {
@@ -52,54 +33,28 @@ enum Step {
 }
 
 impl ReadRow for PersonRow {
-    const LAYOUTS: &[&[&str]] = &[
-        &["certno", "insurance", "area"],
-        &["person", "insurance", "area"],
-        &["certno", "insurance", "poolarea_no"],
-        &["person", "insurance", "poolarea_no"],
-        &["certno", "insurance", "insuplc_admdvs"],
-        &["person", "insurance", "insuplc_admdvs"],
-    ];
-    const AMOUNT_COLUMNS: &[&str] = &[];
+    const KIND: &TableKind = &kinds::PERSONS;
 
-    fn read(rows: &BookRows) -> Result<PersonRow, String> {
+    fn read(rows: &Rows) -> Result<PersonRow, String> {
         let person = rows.person(PERSON)?;
-        if is_void(rows)? {
-            return Err(rows.cell_error("vali_flag", &tr!("the row is void")));
-        }
-        let insurance =
-            rows.word("insurance", || tr!("310 for employees, or 390 for residents"), INSURANCES)?;
-        let area = rows.value(
-            area_column(rows),
-            || tr!("the six digits of a pooling area, such as 320500"),
-            parse_area,
-        )?;
-        let status = if rows.has("status") {
-            Some(rows.word("status", || tr!("normal, stopped, arrears or frozen"), STATUSES)?)
-        } else {
-            None
-        };
-        if matches!(status, Some(Status::Terminated | Status::Deceased)) {
+        let Facts { insurance, area, status, retired, .. } = Facts::read(rows)?.unwrap_or_default();
+        if matches!(status, Status::Terminated | Status::Deceased) {
             return Err(rows.cell_error("status", &tr!("an insurance that has ended is not loaded")));
         }
-        let retired = match rows.first_of(&["retired", "psn_type"]) {
-            Some("psn_type") => Some(is_retired(&rows.text("psn_type"))),
-            Some(name) => Some(rows.word(name, || tr!("yes or no"), YES_OR_NO)?),
-            None => None,
+        let Some(area) = area.filter(|_| insurance != Insurance::Unspecified) else {
+            return Err(tr!("an enrolment needs a basic insurance, 310 or 390, and its area"));
         };
+        let status = rows.has("status").then(|| rows.filled("status").map(|_| status)).transpose()?;
         Ok(PersonRow { person, insurance, area, status, retired })
-    }
-
-    fn key(&self) -> u128 {
-        self.person.as_u128()
     }
 }
 
 impl LoadRow for PersonRow {
     const NAME: &str = "persons";
+    const TABLE: v1::ExportTable = v1::ExportTable::Enrolments;
     const MAX_BATCHES_IN_FLIGHT: usize = 4;
 
-    async fn prepare(agency: &mut Agency, _rows: u64) -> Result<(), CliError> {
+    async fn prepare(agency: &mut Agency, _table: &Table) -> Result<(), CliError> {
         if agency.has_level(ledger::level::EXPORT_REPORTS) {
             // The ledger refuses a report that is older than the last one.
             let report = v1::ReportExport { written_at: Some(UNIX_EPOCH.into()), ..Default::default() };
@@ -261,28 +216,4 @@ impl PersonRow {
 
 fn rejected(reason: String) -> Step {
     Step::Finished(Verdict::Rejected(reason))
-}
-
-/// The column with the area. An export may also have the place of insurance, which is often a district.
-pub(crate) fn area_column(rows: &BookRows) -> &'static str {
-    rows.first_of(&["area", "poolarea_no", "insuplc_admdvs"]).unwrap_or("area")
-}
-
-/// True for a record that the platform keeps, although it was withdrawn.
-pub(crate) fn is_void(rows: &BookRows) -> Result<bool, String> {
-    let words: &[(bool, &[&str])] = &[(false, &["", "1", "有效", "是"]), (true, &["0", "无效", "否"])];
-    rows.word("vali_flag", || tr!("1 for a valid row, or 0 for a void one"), words)
-}
-
-/// The code of an area, from the code or the name.
-pub(crate) fn parse_area(text: &str) -> Option<String> {
-    if wire::area_from_proto("", text).is_ok() {
-        return Some(text.to_owned());
-    }
-    areas().find(|(_, name)| *name == text.trim_end_matches('市')).map(|(code, _)| code.to_owned())
-}
-
-/// True for the categories of retired persons: the codes 12xx, and their names.
-pub(crate) fn is_retired(category: &str) -> bool {
-    category.starts_with("12") || category.contains("退休") && !category.contains("未退休")
 }

@@ -1,24 +1,18 @@
 //! A kind of rows, the verdict on a row, and the counts of verdicts.
 
 use crate::agency::Agency;
-use crate::book::BookRows;
+use crate::kinds::TableKind;
+use crate::table::{Rows, Table};
+use client::v1::ExportTable;
 use runtime::CliError;
 use serde::{Deserialize, Serialize};
 
 /// A kind of row, and how it is read.
 pub trait ReadRow: Sized + Send + 'static {
-    /// The sets of columns of which a file must have one.
-    const LAYOUTS: &[&[&str]];
-    /// The columns that may have the amount. The first one that the file has counts.
-    const AMOUNT_COLUMNS: &[&str];
-    /// True if a file may have only its headings.
-    const MAY_BE_EMPTY: bool = false;
+    const KIND: &'static TableKind;
 
     /// Reads the current row. The error is the reason for which it is rejected.
-    fn read(rows: &BookRows) -> Result<Self, String>;
-
-    /// A number that two rows share if they are about the same thing.
-    fn key(&self) -> u128;
+    fn read(rows: &Rows) -> Result<Self, String>;
 }
 
 /// A kind of row that is brought into the ledger by itself, whatever the other rows say.
@@ -26,6 +20,8 @@ pub trait ReadRow: Sized + Send + 'static {
 pub trait LoadRow: ReadRow {
     /// The name of the kind. It is a part of the name of the progress file.
     const NAME: &str;
+    /// The table under which the ledger keeps the time of the last file.
+    const TABLE: ExportTable;
     /// The most batches that are in flight. The version of the progress file must change with it.
     const MAX_BATCHES_IN_FLIGHT: usize;
 
@@ -34,20 +30,13 @@ pub trait LoadRow: ReadRow {
         Verdict::AlreadyPresent(String::new())
     }
 
-    /// Prepares the load of a file with this number of rows, or refuses all of them.
-    async fn prepare(agency: &mut Agency, rows: u64) -> Result<(), CliError>;
+    /// Prepares the load of a file, or refuses all its rows.
+    async fn prepare(_agency: &mut Agency, _table: &Table) -> Result<(), CliError> {
+        Ok(())
+    }
 
     /// Brings rows into the ledger, whichever of their steps were done before. Returns a verdict for each.
     async fn load(agency: &Agency, rows: &[Self]) -> Result<Vec<Verdict>, CliError>;
-}
-
-/// The amount of the current row, even if the row is rejected. It is zero without an amount, and none if the amount
-/// cannot be read.
-pub fn row_amount<R: ReadRow>(rows: &BookRows) -> Option<i64> {
-    match rows.first_of(R::AMOUNT_COLUMNS) {
-        Some(column) if !rows.text(column).is_empty() => rows.fen(column).ok(),
-        _ => Some(0),
-    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -59,6 +48,8 @@ pub enum Verdict {
     AlreadyPresent(String),
     /// The balance is zero, which needs no entry.
     Zero,
+    /// The row is void, or only repeats another one.
+    Skipped,
     /// The row has changed nothing, for this reason.
     Rejected(String),
     /// The ledger has the first step of the row, and has refused the second one.
@@ -86,6 +77,8 @@ pub struct LoadTally {
     /// The rows that were already present.
     pub there: RowSum,
     pub zero: RowSum,
+    #[serde(default)]
+    pub skipped: RowSum,
     pub rejected: RowSum,
     /// The number of rejected rows whose first step is in the ledger.
     pub partly: u64,
@@ -98,6 +91,7 @@ impl LoadTally {
             Verdict::Loaded => &mut self.loaded,
             Verdict::AlreadyPresent(_) => &mut self.there,
             Verdict::Zero => &mut self.zero,
+            Verdict::Skipped => &mut self.skipped,
             Verdict::Rejected(_) | Verdict::PartlyLoaded(_) => &mut self.rejected,
         };
         sum.add(RowSum { rows: 1, fen: fen.into() });
@@ -107,6 +101,7 @@ impl LoadTally {
         let mut all = self.loaded;
         all.add(self.there);
         all.add(self.zero);
+        all.add(self.skipped);
         all.add(self.rejected);
         all
     }

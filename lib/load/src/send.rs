@@ -1,11 +1,10 @@
 //! The second pass: one thread reads batches of rows, while several earlier batches are in flight.
 
 use crate::agency::Agency;
-use crate::book::Book;
-use crate::check::CheckedFile;
 use crate::observer::Observer;
 use crate::progress::{FinishedBatch, LoadProgress};
-use crate::row::{LoadRow, Verdict, row_amount};
+use crate::row::{LoadRow, Verdict};
+use crate::table::Table;
 use futures::{StreamExt, stream};
 use runtime::CliError;
 use std::collections::{HashSet, VecDeque};
@@ -32,19 +31,17 @@ struct RowBatch<R> {
 
 /// Loads the rows that are not finished, and records each batch in `progress`.
 pub async fn send_all<R: LoadRow>(
-    book: &Book,
-    checked: &CheckedFile,
+    table: &Table,
     agency: &Agency,
     progress: &mut LoadProgress,
     observer: &dyn Observer,
 ) -> Result<(), CliError> {
     let (sender, mut batches) = mpsc::channel(PREFETCHED_BATCHES);
     let reader = {
-        let book = book.clone();
-        let checked = checked.clone();
+        let table = table.clone();
         let done = progress.tally.rows();
         let retry_lines = progress.header.only.take();
-        std::thread::spawn(move || read_batches::<R>(&book, &checked, done, retry_lines.as_deref(), &sender))
+        std::thread::spawn(move || read_batches::<R>(&table, done, retry_lines.as_deref(), &sender))
     };
 
     // A batch starts only when the one `MAX_BATCHES_IN_FLIGHT` before it is recorded. So an earlier run has sent at most
@@ -64,7 +61,7 @@ pub async fn send_all<R: LoadRow>(
 
     // For each batch in flight, a log index before all its transactions.
     let mut start_indexes = VecDeque::from(vec![resumed_index; R::MAX_BATCHES_IN_FLIGHT]);
-    let mut pass = observer.begin_pass(tr!("loading"), Some(checked.count));
+    let mut pass = observer.begin_pass(tr!("loading"), Some(table.count()));
     pass.start_at(progress.tally.rows());
     while let Some(lines) = finished.next().await {
         start_indexes.pop_front();
@@ -86,13 +83,12 @@ pub async fn send_all<R: LoadRow>(
 
 /// Reads the rows after the first `done` ones. With `retry_lines`, all other lines are in the ledger already.
 fn read_batches<R: LoadRow>(
-    book: &Book,
-    checked: &CheckedFile,
+    table: &Table,
     done: u64,
     retry_lines: Option<&[u64]>,
     batches: &mpsc::Sender<RowBatch<R>>,
 ) -> Result<(), CliError> {
-    let mut rows = book.rows()?;
+    let mut rows = table.rows()?;
     for _ in 0..done {
         rows.advance()?;
     }
@@ -101,21 +97,22 @@ fn read_batches<R: LoadRow>(
         let mut batch = RowBatch { lines: Vec::with_capacity(BATCH_ROWS), rows: Vec::new() };
         while batch.lines.len() < BATCH_ROWS && rows.advance()? {
             let line = rows.line();
-            let fen = row_amount::<R>(&rows).unwrap_or_default();
-            let mut verdict = None;
-            if retry_lines.is_some_and(|retry_lines| retry_lines.binary_search(&line).is_err()) {
-                verdict = Some(R::loaded_before(fen));
-            } else {
-                match checked.row(&rows) {
-                    Ok(row) => batch.rows.push(row),
-                    Err(reason) => verdict = Some(Verdict::Rejected(reason)),
+            let fen = rows.amount().unwrap_or_default();
+            let was_loaded = retry_lines.is_some_and(|retry_lines| retry_lines.binary_search(&line).is_err());
+            let verdict = match rows.parse(R::read) {
+                Ok(None) => Some(Verdict::Skipped),
+                _ if was_loaded => Some(R::loaded_before(fen)),
+                Ok(Some(row)) => {
+                    batch.rows.push(row);
+                    None
                 }
-            }
+                Err(reason) => Some(Verdict::Rejected(reason)),
+            };
             batch.lines.push(BatchLine { line, fen, verdict });
         }
 
         // Only rows that the first pass has checked are sent.
-        book.check_unchanged()?;
+        table.check_unchanged()?;
         if batch.lines.is_empty() || batches.blocking_send(batch).is_err() {
             return Ok(());
         }

@@ -6,7 +6,6 @@
 //! An update keeps no progress, and its request ids are new each time. Its changes follow from the difference between
 //! the file and the ledger, so a repeated run sends only what is still missing.
 
-mod age;
 mod change;
 mod compare;
 pub mod conflicts;
@@ -20,22 +19,25 @@ mod waiting;
 
 pub use change::{Change, ChangeKind, ChangedPerson};
 pub use row::ExportRow;
+pub(crate) use row::{Facts, read_area};
 
+use crate::age::Export;
 use crate::agency::Agency;
-use crate::book::Book;
-use crate::check::CheckedFile;
 use crate::observer::Observer;
 use crate::output::{name_taken, write_rejects};
 use crate::sorter::ExternalSorter;
-use runtime::{CliError, Exit};
+use crate::stops::Stops;
+use crate::table::Table;
+use client::v1::ExportTable;
+use runtime::CliError;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 /// By default, a file may end the insurance of one in so many of the agency's persons in the ledger.
 const PERSONS_PER_ENDING: u64 = 100;
-/// The number of insurances that any file may end by default.
-const MIN_ENDINGS: u64 = 10;
+/// By default, it may stop the insurance of one in so many. That ends no relation, and many jobs end with a month.
+const PERSONS_PER_STOP: u64 = 10;
 
 /// The treatment of persons whom no agency has enrolled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -100,6 +102,8 @@ pub struct UpdatePlan {
     pub tally: UpdateTally,
     /// The number of persons who would lose their relations.
     ended: u64,
+    /// The number of persons who would be stopped, frozen or in arrears.
+    stopped: u64,
     /// The number of changed persons about whom the ledger only learns what no agency has told it yet.
     added: u64,
     changed: ExternalSorter<ChangedPerson>,
@@ -109,34 +113,42 @@ pub struct UpdatePlan {
 }
 
 impl UpdatePlan {
-    /// Fails if the plan ends more insurances than `max_ended`, or else than is plausible. The relations that end with
-    /// them would not come back with a corrected file.
-    pub async fn check_endings(&self, update: &Update<'_>, max_ended: Option<u64>) -> Result<(), CliError> {
-        let ended = self.ended;
-        let limit = match max_ended {
-            Some(limit) => limit,
-            None if ended <= MIN_ENDINGS => MIN_ENDINGS,
-            None => MIN_ENDINGS.max(update.agency.count_insured().await? / PERSONS_PER_ENDING),
-        };
-        if ended <= limit {
-            return Ok(());
+    /// Fails if the plan would change persons from an outdated file, or would end or stop more insurances than `max_ended`, or
+    /// else than is plausible. The relations that end with them would not come back with a corrected file.
+    pub async fn check(&self, update: &Update<'_>, max_ended: Option<u64>) -> Result<(), CliError> {
+        let UpdatePlan { ended, stopped, .. } = *self;
+        if self.tally.changed > 0 {
+            update.export().check_age(self.added == self.tally.changed).await?;
         }
-        let message = tr!("{} would end too many insurances; nothing was sent", update.book.path.display());
-        Err(CliError::new(Exit::Differs, message)
-            .because(tr!(
+        let endings = Stops { count: ended, one_in: PERSONS_PER_ENDING, confirmed: max_ended };
+        let explain = |limit| {
+            tr!(
                 "{ended} persons would lose their relations by a death, a termination, a move or another kind of \
-                 insurance, and the limit is {limit}",
+                 insurance, and the limit is {limit}; --dry-run lists them",
                 ended,
                 limit
-            ))
-            .next(tr!("check the rows that --dry-run lists. If they are right, give --max-ended {ended}", ended)))
+            )
+        };
+        endings.check(update.table, update.agency.count_insured(), explain).await?;
+        let stops = Stops {
+            count: stopped,
+            one_in: PERSONS_PER_STOP,
+            confirmed: max_ended.filter(|most| *most >= stopped),
+        };
+        let explain = |limit| {
+            tr!(
+                "{stopped} persons would be stopped, frozen or in arrears, and the limit is {limit}; --dry-run lists them",
+                stopped,
+                limit
+            )
+        };
+        stops.check(update.table, update.agency.count_insured(), explain).await
     }
 }
 
 /// An update from a file that was checked.
 pub struct Update<'a> {
-    pub book: &'a Book,
-    pub checked: &'a CheckedFile,
+    pub table: &'a Table,
     pub agency: &'a Agency,
     pub unknown: UnknownPersons,
     /// A new file for the rejected rows. Without one, they are written beside the table.
@@ -175,8 +187,18 @@ impl Update<'_> {
             error.because(tr!("some changes may be made: the same command makes the others, and none twice"))
         })?;
         let report = self.report(tally, rejected, conflicts, waiting)?;
-        self.report_export(&report.tally).await?;
+        if report.tally.left_out > 0 && report.tally.changed + report.tally.unchanged == 0 {
+            self.observer.notice(&tr!(
+                "the ledger has none of these persons as yours, so the file does not count as your daily export"
+            ));
+        } else {
+            self.export().report(report.tally.rejected).await?;
+        }
         Ok(report)
+    }
+
+    fn export(&self) -> Export<'_> {
+        Export { file: self.table, table: ExportTable::Persons, agency: self.agency }
     }
 
     fn report(
@@ -186,20 +208,15 @@ impl Update<'_> {
         conflicts: ExternalSorter<conflicts::Conflict>,
         waiting: Vec<waiting::Waiting>,
     ) -> Result<UpdateReport, CliError> {
-        let waiting = waiting::write(self.book, waiting)?;
+        let waiting = waiting::write(self.table, waiting)?;
         if tally.rejected == 0 {
             return Ok(UpdateReport { tally, rejects: None, conflicts: None, waiting });
         }
         let mut rejected = rejected.into_sorted()?;
-        let rejects = write_rejects(self.book, self.checked, self.rejects, self.observer, |rows| {
+        let rejects = write_rejects(self.table, self.rejects, self.observer, |rows| {
             Ok(rejected.next_if(|next| next.line == rows.line())?.map(|next| next.reason))
         })?;
-        Ok(UpdateReport {
-            tally,
-            rejects,
-            waiting,
-            conflicts: conflicts::write(self.book, self.checked.exported_at, conflicts)?,
-        })
+        Ok(UpdateReport { tally, rejects, waiting, conflicts: conflicts::write(self.table, conflicts)? })
     }
 }
 

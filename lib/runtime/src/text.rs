@@ -6,11 +6,11 @@
 //! The encoding is decided once for a file. A single word cannot tell it: the bytes of 状态 in GB18030 are valid UTF-8.
 
 use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
-use encoding_rs::{Encoding, GB18030, GBK, UTF_8};
+use encoding_rs::{DecoderResult, Encoding, GB18030, GBK, UTF_8};
 use encoding_rs_io::{DecodeReaderBytes, DecodeReaderBytesBuilder};
 use i18n::tr;
 use std::borrow::Cow;
-use std::io::{self, BufRead, Read};
+use std::io::{self, BufRead, BufReader, Read};
 use std::path::Path;
 
 /// The number of lines beyond ASCII that decide the encoding of a text.
@@ -20,48 +20,67 @@ const MAX_SAMPLE_LINE_BYTES: u64 = 16 << 10;
 /// The character with which some programs of DOS end a file.
 const CTRL_Z: char = '\u{1a}';
 
-/// The encoding of a text: that of its byte order mark, or else UTF-8 or GB18030.
+/// The encoding of a text: that of its byte order mark, or else UTF-8 or GB18030. Each clone of `text` reads all of it.
 ///
 /// # Errors
-/// The text has another encoding, or several.
-pub fn detect_encoding(mut text: impl BufRead) -> io::Result<&'static Encoding> {
-    if let Some((encoding, _)) = Encoding::for_bom(text.fill_buf()?) {
-        return Ok(encoding);
+/// The text has another encoding, or bytes that are invalid in its own.
+pub fn detect_encoding(text: impl Read + Clone) -> io::Result<&'static Encoding> {
+    let invalid = |message| Err(io::Error::new(io::ErrorKind::InvalidData, message));
+    let mut lines = BufReader::new(text.clone());
+    if let Some((encoding, _)) = Encoding::for_bom(lines.fill_buf()?) {
+        let Some(line) = first_invalid_line(text, encoding)? else { return Ok(encoding) };
+        return invalid(tr!(
+            "line {line} is not {encoding}: a character is cut in half, or has another encoding",
+            line,
+            encoding.name()
+        ));
     }
     let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
-    let mut sample = Vec::new();
     let mut line = Vec::new();
-    let mut number = 1;
-    while sample.len() < SAMPLE_LINES
-        && (&mut text).take(MAX_SAMPLE_LINE_BYTES).read_until(b'\n', &mut line)? > 0
+    let mut sampled = 0;
+    while sampled < SAMPLE_LINES && (&mut lines).take(MAX_SAMPLE_LINE_BYTES).read_until(b'\n', &mut line)? > 0
     {
         if !line.is_ascii() {
             detector.feed(&line, false);
-            sample.push((number, line.clone()));
+            sampled += 1;
         }
-        number += usize::from(line.ends_with(b"\n"));
         line.clear();
     }
-    match detector.guess(Some(b"cn"), Utf8Detection::Allow) {
-        encoding if encoding == UTF_8 => Ok(UTF_8),
-        encoding if encoding == GBK => Ok(GB18030),
-        _ => Err(unknown_encoding(&sample)),
+    // The detector names an encoding even if it has ruled all of them out.
+    let guess = detector.guess(Some(b"cn"), Utf8Detection::Allow);
+    let encoding = if guess == GBK { GB18030 } else { guess };
+    if [UTF_8, GB18030].contains(&encoding) && first_invalid_line(text.clone(), encoding)?.is_none() {
+        return Ok(encoding);
     }
-}
-
-/// Names the first of these numbered lines that each encoding cannot read.
-fn unknown_encoding(lines: &[(usize, Vec<u8>)]) -> io::Error {
-    let [not_utf8, not_gbk] = [UTF_8, GB18030].map(|encoding| {
-        let wrong = lines.iter().find(|(_, line)| encoding.decode_without_bom_handling(line).1);
-        wrong.map_or(1, |(number, _)| *number)
-    });
-    let message = tr!(
+    let not_utf8 = first_invalid_line(text.clone(), UTF_8)?.unwrap_or(1);
+    let not_gbk = first_invalid_line(text, GB18030)?.unwrap_or(not_utf8);
+    invalid(tr!(
         "line {not_utf8} is not UTF-8, and line {not_gbk} is not GBK: the file mixes encodings, or a character is cut \
          in half. Save all of it in one encoding",
         not_utf8,
         not_gbk
-    );
-    io::Error::new(io::ErrorKind::InvalidData, message)
+    ))
+}
+
+/// The line of the first bytes that the decoder reports as malformed.
+fn first_invalid_line(text: impl Read, encoding: &'static Encoding) -> io::Result<Option<usize>> {
+    let mut text = BufReader::new(text);
+    let mut decoder = encoding.new_decoder_without_bom_handling();
+    let mut decoded = [0; 16 << 10];
+    let mut line = 1;
+    loop {
+        let bytes = text.fill_buf()?;
+        let is_last = bytes.is_empty();
+        let (result, read, written) =
+            decoder.decode_to_utf8_without_replacement(bytes, &mut decoded, is_last);
+        text.consume(read);
+        line += decoded[..written].iter().filter(|byte| **byte == b'\n').count();
+        match result {
+            DecoderResult::Malformed(..) => return Ok(Some(line)),
+            _ if is_last => return Ok(None),
+            _ => {}
+        }
+    }
 }
 
 /// Reads a text as UTF-8, without a byte order mark, and with `\n` at the end of each line. A text in UTF-8 keeps its
@@ -173,6 +192,20 @@ mod tests {
     fn a_word_far_down_decides_the_encoding_of_the_headings() {
         let text = format!("id,状态\n{}2,死亡\n", "1,1\n".repeat(100_000));
         assert!(read_to_string(&GB18030.encode(&text).0[..]).expect("a text") == text);
+    }
+
+    #[test]
+    fn a_character_that_is_cut_in_half_is_named_in_each_encoding() {
+        let error =
+            |bytes: &[&[u8]]| read_to_string(&bytes.concat()[..]).expect_err("a cut name").to_string();
+        let text = "id,状态,name\n1,死亡,测试甲\n2,正常,测试";
+        assert!(error(&[text.as_bytes(), b"\xe4\xb9\n"]).starts_with("line 3 is not UTF-8"));
+        assert!(
+            error(&["\u{feff}".as_bytes(), text.as_bytes(), b"\xe4\xb9\n"])
+                .starts_with("line 3 is not UTF-8")
+        );
+        assert!(error(&[&GB18030.encode(text).0, b"\xd2\n"]).contains("line 3 is not GBK"));
+        assert!(error(&[b"\xff\xfea\0\n\0\x40\xd8\n\0"]).starts_with("line 2 is not UTF-16LE"));
     }
 
     #[test]

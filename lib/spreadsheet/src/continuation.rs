@@ -4,7 +4,7 @@ use crate::cell::RawCell;
 use crate::header::{Header, csv_reader};
 use crate::text::parse_day;
 use crate::yuan;
-use csv::ByteRecord;
+use csv::StringRecord;
 
 /// The number of rows of each sheet that are compared.
 const SAMPLE_ROWS: usize = 50;
@@ -23,7 +23,7 @@ enum Shape {
 }
 
 impl Shape {
-    fn of(cell: &[u8]) -> Shape {
+    fn of(cell: &str) -> Shape {
         let cell = RawCell::new(cell);
         let text = cell.half_width();
         let is_code = text.is_ascii() && text.contains(|character: char| character.is_ascii_digit());
@@ -42,16 +42,16 @@ impl Shape {
         }
     }
 
-    fn at(row: &ByteRecord, position: usize) -> Shape {
+    fn at(row: &StringRecord, position: usize) -> Shape {
         Shape::of(row.get(position).unwrap_or_default())
     }
 }
 
 /// True if the sheet that begins with `other` has a row like those of the table, and no headings of its own above it.
 pub fn continues_table(table: &[u8], header: &Header, other: &[u8]) -> bool {
-    let rows = |head| csv_reader(head, header.delimiter).into_byte_records().map_while(Result::ok);
-    let samples: Vec<ByteRecord> = rows(table).skip(header.records).take(SAMPLE_ROWS).collect();
-    let is_like_samples = |row: ByteRecord| {
+    let rows = |head| csv_reader(head, header.delimiter).into_records().map_while(Result::ok);
+    let samples: Vec<StringRecord> = rows(table).skip(header.records).take(SAMPLE_ROWS).collect();
+    let is_like_samples = |row: StringRecord| {
         let fits = |position: &usize| {
             let shape = Shape::at(&row, *position);
             samples.iter().any(|sample| Shape::at(sample, *position) == shape)
@@ -63,7 +63,7 @@ pub fn continues_table(table: &[u8], header: &Header, other: &[u8]) -> bool {
 }
 
 /// True for a row with several cells, all of which are words.
-fn is_headings(row: &ByteRecord) -> bool {
+fn is_headings(row: &StringRecord) -> bool {
     let shapes: Vec<Shape> = row.iter().map(Shape::of).filter(|shape| *shape != Shape::Empty).collect();
     shapes.len() > 1 && shapes.iter().all(|shape| *shape == Shape::Words)
 }

@@ -1,12 +1,10 @@
 //! Finds the header of a table: the row with its headings, which may lie below titles and may take two rows.
 
 use crate::cell::RawCell;
-use crate::columns::{ALIASES, BOOK, statement_columns};
-use crate::naming::Naming;
+use crate::kind::{Column, Kind, Naming};
 use crate::workbook::Workbook;
-use csv::ByteRecord;
+use csv::StringRecord;
 use i18n::is_chinese;
-use std::collections::HashMap;
 use std::io::Read;
 
 /// The length of the part of a file in which the header must lie.
@@ -22,108 +20,114 @@ pub struct Header {
     pub delimiter: u8,
     /// The number of records up to and including the headings.
     pub records: usize,
-    /// The heading of each column.
-    pub headings: ByteRecord,
-    /// The name of each column.
-    pub names: Vec<String>,
-    /// The position of each column by its name. None if the name appears twice.
-    pub columns: HashMap<String, Option<usize>>,
-    /// The positions of the columns of the layout that was found.
+    /// The heading at each position.
+    pub headings: Vec<String>,
+    /// The columns that are read, with their positions.
+    pub columns: Vec<(Column, usize)>,
+    /// The positions of the key.
+    pub key: Vec<usize>,
+    /// The positions of the key and of the required columns.
     pub needed: Vec<usize>,
-    /// The upper row of a header of two rows. Empty otherwise.
-    upper: ByteRecord,
+    /// The rows of the file that it takes, by which a repetition is known.
+    rows: [StringRecord; 2],
 }
 
 /// The row that comes closest to a header, in a text without one.
 #[derive(Default)]
 pub struct MissingColumns {
-    /// The number of wanted columns that the row has.
+    /// The number of needed columns that the row has.
     found: usize,
     /// The message that names the others.
     pub message: String,
 }
 
-impl MissingColumns {
-    fn keep_closer(&mut self, other: MissingColumns) {
-        if other.found > self.found {
-            *self = other;
-        }
-    }
-}
-
 impl Header {
-    /// Finds the header at the beginning of a text. Tries each naming with each delimiter.
-    pub fn find(head: &[u8], layouts: &[&[&str]], namings: &[Naming]) -> Result<Header, MissingColumns> {
-        let head = &head[..head.len().min(HEAD_BYTES as usize)];
-        let columns = describe_columns(layouts[0]);
+    /// Finds the header at the beginning of a text, with any delimiter.
+    pub fn find(head: &[u8], kind: &Kind<'_>) -> Result<Header, MissingColumns> {
+        let columns = describe_columns(kind, &[kind.key, kind.required].concat());
         let mut closest =
             MissingColumns { found: 0, message: tr!("no line has the columns {columns}", columns) };
+        let naming = Naming::of(kind.columns);
 
-        for &naming in namings {
-            for delimiter in DELIMITERS {
-                let rows = csv_reader(head, delimiter).into_byte_records().take(MAX_HEAD_ROWS);
-                let search =
-                    HeaderSearch { rows: rows.map_while(Result::ok).collect(), delimiter, layouts, naming };
-                match search.find() {
-                    Ok(header) => return Ok(header.with_other_names(layouts, namings)),
-                    Err(missing) => closest.keep_closer(missing),
+        for delimiter in DELIMITERS {
+            let rows = csv_reader(head, delimiter).into_records().take(MAX_HEAD_ROWS).map_while(Result::ok);
+            let search = HeaderSearch { rows: rows.collect(), delimiter, kind, naming: &naming };
+            for row in 0..search.rows.len() {
+                match search.header_at(row) {
+                    Ok(header)
+                        if search
+                            .rows
+                            .get(row + 1)
+                            .is_some_and(|lower| header.is_continued_by(lower, &naming)) =>
+                    {
+                        return Ok(search.header_at(row + 1).unwrap_or(header));
+                    }
+                    Ok(header) => return Ok(header),
+                    Err(missing) if missing.found > closest.found => closest = missing,
+                    Err(_) => {}
                 }
             }
         }
         Err(closest)
     }
 
-    /// Lets the other namings name the wanted columns that are left, such as a Chinese heading among English ones.
-    fn with_other_names(mut self, layouts: &[&[&str]], namings: &[Naming]) -> Header {
-        for (position, heading) in self.headings.iter().enumerate() {
-            let is_wanted = |name: &String| {
-                layouts.iter().any(|layout| layout.contains(&name.as_str()))
-                    && !self.columns.contains_key(name)
-            };
-            if self.names[position].is_empty()
-                && let Some(name) = namings.iter().map(|naming| naming(heading, layouts)).find(is_wanted)
-            {
-                self.columns.insert(name.clone(), Some(position));
-                self.names[position] = name;
-            }
-        }
-        self
+    pub fn position(&self, name: &str) -> Option<usize> {
+        self.columns.iter().find(|(column, _)| column.en == name).map(|(_, position)| *position)
+    }
+
+    /// The column that is read at a position.
+    pub fn column_at(&self, position: usize) -> Option<&Column> {
+        self.columns.iter().find(|(_, own)| *own == position).map(|(column, _)| column)
     }
 
     /// True if the column at a position has this text as its heading, or above its heading.
     pub fn is_heading(&self, position: usize, text: &str) -> bool {
-        let has_text =
-            |row: &ByteRecord| row.get(position).is_some_and(|cell| RawCell::new(cell).text() == text);
-        has_text(&self.headings) || has_text(&self.upper)
+        self.rows.iter().any(|row| row.get(position).is_some_and(|cell| RawCell::new(cell).text() == text))
     }
 
-    /// True for a row below the headings that divides one of them into several columns, none of which is needed.
-    fn is_continued_by(&self, row: &ByteRecord) -> bool {
+    /// Fails if two columns have the same thing.
+    pub fn check_unique(&self) -> Result<(), String> {
+        for (column, position) in &self.columns {
+            if let Some(first) = self.position(column.en).filter(|first| first != position) {
+                let first = &self.headings[first];
+                let second = &self.headings[*position];
+                return Err(tr!(
+                    "there are two columns for the same thing: {first:?} and {second:?}",
+                    first,
+                    second
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    /// True for a row below the headings that has them in English, or that divides one of them into several columns, none
+    /// of which is needed.
+    fn is_continued_by(&self, row: &StringRecord, naming: &Naming) -> bool {
         let cells = filled_cells(row);
-        let headings = filled_cells(&self.headings);
-        let is_heading = |cell: &HeaderCell| {
-            !self.needed.contains(&cell.position) && !cell.text.contains(char::is_numeric)
+        let is_heading = |(position, text): &(usize, &str)| {
+            !self.needed.contains(position) && !text.contains(char::is_numeric)
         };
         let is_new_column =
-            |cell: &HeaderCell| headings.iter().all(|heading| heading.position != cell.position);
+            |(position, _): &(usize, &str)| self.headings.get(*position).is_none_or(String::is_empty);
+        let is_translated = |position: &usize| {
+            row.get(*position).and_then(|text| naming.column(text)).as_ref() == self.column_at(*position)
+        };
         cells.len() > 1 && cells.iter().all(is_heading) && cells.iter().any(is_new_column)
+            || self.needed.iter().all(is_translated)
     }
 }
 
 /// Finds the sheet with the header, and returns its number. A hidden sheet does not count, because its owner does not
 /// see it.
-pub fn find_sheet(
-    workbook: &Workbook,
-    layouts: &[&[&str]],
-    namings: &[Naming],
-) -> Result<(usize, Header), String> {
+pub fn find_sheet(workbook: &mut Workbook, kind: &Kind<'_>) -> Result<(usize, Header), String> {
     let mut closest = MissingColumns { found: 0, message: tr!("it is empty") };
     let mut found: Option<(usize, Header)> = None;
     let mut hidden = None;
 
-    for (number, tab) in workbook.tabs.iter().enumerate() {
-        let name = &tab.name;
-        match Header::find(&workbook.head(number, HEAD_BYTES)?, layouts, namings) {
+    for (number, tab) in workbook.tabs.clone().into_iter().enumerate() {
+        let name = tab.name;
+        match Header::find(&workbook.head(number, HEAD_BYTES)?, kind) {
             Ok(_) if tab.is_hidden => hidden = Some(name),
             Ok(header) => {
                 if let Some((earlier, _)) = found {
@@ -159,129 +163,101 @@ pub fn csv_reader<T: Read>(text: T, delimiter: u8) -> csv::Reader<T> {
         .from_reader(text)
 }
 
-/// The search for the header with one delimiter and one naming.
+/// The search for the header with one delimiter.
 struct HeaderSearch<'a> {
     /// The first rows of the text.
-    rows: Vec<ByteRecord>,
+    rows: Vec<StringRecord>,
     delimiter: u8,
-    layouts: &'a [&'a [&'a str]],
-    naming: Naming,
+    kind: &'a Kind<'a>,
+    naming: &'a Naming,
 }
 
 impl HeaderSearch<'_> {
-    fn find(&self) -> Result<Header, MissingColumns> {
-        let mut closest = MissingColumns::default();
-        for row in 0..self.rows.len() {
-            match self.header_at(row) {
-                Ok(header) if self.rows.get(row + 1).is_some_and(|lower| header.is_continued_by(lower)) => {
-                    return Ok(self.header_at(row + 1).unwrap_or(header));
-                }
-                Ok(header) => return Ok(header),
-                Err(missing) => closest.keep_closer(missing),
-            }
-        }
-        Err(closest)
-    }
-
-    /// The header that ends in a row, if it has all columns of a layout.
+    /// The header that ends in a row, if it has all needed columns.
     fn header_at(&self, row: usize) -> Result<Header, MissingColumns> {
         let lower = &self.rows[row];
-        let upper = match self.rows[..row].last() {
-            Some(upper) if may_be_upper_row(upper) => upper.clone(),
-            _ => ByteRecord::new(),
-        };
+        let upper =
+            self.rows[..row].last().filter(|upper| may_be_upper_row(upper)).cloned().unwrap_or_default();
         let headings = self.join(&upper, lower);
-        let names: Vec<String> = headings.iter().map(|heading| self.name(heading)).collect();
-        let mut columns = HashMap::new();
-        for (position, name) in names.iter().enumerate() {
-            columns.entry(name.clone()).and_modify(|known| *known = None).or_insert(Some(position));
-        }
+        let column = |(position, heading): (usize, &String)| {
+            let column = self.naming.column(heading)?;
+            // Beside 险种代码, the column 险种 only has the name of that code.
+            let has_code = |other: &String| {
+                other.strip_prefix(heading).is_some_and(|rest| ["代码", "编码"].contains(&rest))
+                    && self.naming.column(other) == Some(column)
+            };
+            (!headings.iter().any(has_code)).then_some((column, position))
+        };
+        let columns: Vec<(Column, usize)> = headings.iter().enumerate().filter_map(column).collect();
 
-        let mut closest = MissingColumns::default();
-        for (index, layout) in self.layouts.iter().enumerate() {
-            let missing: Vec<&str> =
-                layout.iter().copied().filter(|name| !columns.contains_key(*name)).collect();
-            if missing.is_empty() {
-                let needed = layout.iter().filter_map(|name| columns[*name]).collect();
-                return Ok(Header {
-                    delimiter: self.delimiter,
-                    records: row + 1,
-                    headings,
-                    names,
-                    columns,
-                    needed,
-                    upper,
-                });
+        let position = |names: &&[&str]| {
+            names
+                .iter()
+                .find_map(|name| columns.iter().find(|(column, _)| column.en == *name))
+                .map(|found| found.1)
+        };
+        let wanted = [self.kind.key, self.kind.required].concat();
+        let needed: Vec<usize> = wanted.iter().filter_map(position).collect();
+        if needed.len() < wanted.len() {
+            let line = lower.position().map_or(0, csv::Position::line);
+            let missing: Vec<&[&str]> =
+                wanted.into_iter().filter(|names| position(names).is_none()).collect();
+            let missing = describe_columns(self.kind, &missing);
+            let message = tr!("line {line} has no column {missing}", line, missing);
+            return Err(MissingColumns { found: needed.len(), message });
+        }
+        let key = needed[..self.kind.key.len()].to_vec();
+        let rows = [upper, lower.clone()];
+        Ok(Header { delimiter: self.delimiter, records: row + 1, headings, columns, key, needed, rows })
+    }
+
+    /// The headings of two rows. An upper heading counts where the lower row is empty, unless the lower row has a column
+    /// with the same name. It also counts if it names a column together with a lower one, as 共济人 above 证件号码.
+    fn join(&self, upper: &StringRecord, lower: &StringRecord) -> Vec<String> {
+        let mut group = "";
+        let heading = |position: usize| {
+            let [above, own] =
+                [upper, lower].map(|row| RawCell::new(row.get(position).unwrap_or_default()).text());
+            if !above.is_empty() {
+                group = above;
             }
-            let found = layout.len() - missing.len();
-            // A layout that extends an earlier one adds optional columns, which nobody has to be told of.
-            let is_extension =
-                self.layouts[..index].iter().any(|earlier| earlier.iter().all(|name| layout.contains(name)));
-            if found > closest.found && !is_extension {
-                let line = lower.position().map_or(0, csv::Position::line);
-                let missing = describe_columns(&missing);
-                closest = MissingColumns {
-                    found,
-                    message: tr!("line {line} has no column {missing}", line, missing),
+            if own.is_empty() {
+                let is_taken = |column| lower.iter().any(|cell| self.naming.column(cell) == Some(column));
+                return if self.naming.column(above).is_some_and(is_taken) {
+                    String::new()
+                } else {
+                    above.to_owned()
                 };
             }
-        }
-        Err(closest)
-    }
-
-    /// The headings of two rows. An upper heading counts where the lower row is empty, unless the lower row has a
-    /// column with the same name.
-    fn join(&self, upper: &ByteRecord, lower: &ByteRecord) -> ByteRecord {
-        let mut cells: Vec<&[u8]> = lower.iter().collect();
-        for HeaderCell { position, .. } in filled_cells(upper) {
-            if cells.get(position).is_some_and(|cell| !RawCell::new(cell).text().is_empty()) {
-                continue;
-            }
-            let name = self.name(&upper[position]);
-            if name.is_empty() || lower.iter().all(|cell| self.name(cell) != name) {
-                cells.resize(cells.len().max(position + 1), &[]);
-                cells[position] = &upper[position];
-            }
-        }
-        cells.into_iter().collect()
-    }
-
-    fn name(&self, heading: &[u8]) -> String {
-        (self.naming)(heading, self.layouts)
+            let joined = format!("{group}{own}");
+            if !own.is_ascii() && self.naming.column(&joined).is_some() { joined } else { own.to_owned() }
+        };
+        let width = filled_cells(upper).last().map_or(0, |(position, _)| position + 1).max(lower.len());
+        (0..width).map(heading).collect()
     }
 }
 
-/// A cell with a text, in a row that may belong to the header.
-struct HeaderCell {
-    position: usize,
-    text: String,
-}
-
-fn filled_cells(row: &ByteRecord) -> Vec<HeaderCell> {
-    let cell = |(position, bytes)| HeaderCell { position, text: RawCell::new(bytes).text().to_owned() };
-    row.iter().enumerate().map(cell).filter(|cell| !cell.text.is_empty()).collect()
+/// The positions and the texts of the cells that are not empty.
+pub fn filled_cells(row: &StringRecord) -> Vec<(usize, &str)> {
+    row.iter()
+        .map(|cell| RawCell::new(cell).text())
+        .enumerate()
+        .filter(|(_, text)| !text.is_empty())
+        .collect()
 }
 
 /// False for a title, which stands alone or has a label with a colon.
-fn may_be_upper_row(row: &ByteRecord) -> bool {
+fn may_be_upper_row(row: &StringRecord) -> bool {
     let cells = filled_cells(row);
-    let is_label = |cell: &HeaderCell| cell.text.contains([':', '：']) && !cell.text.starts_with("其中");
+    let is_label = |(_, text): &(usize, &str)| text.contains([':', '：']) && !text.starts_with("其中");
     cells.len() > 1 && !cells.iter().any(is_label)
 }
 
-/// Lists columns for people. Those who read Chinese may have seen only the Chinese headings.
-fn describe_columns(names: &[&str]) -> String {
-    let describe = |name: &&str| match chinese_heading(name) {
-        Some(heading) if is_chinese() => format!("{}（{name}）", heading.to_uppercase()),
-        _ => (*name).to_owned(),
+/// Lists the first of each list of names for people. Those who read Chinese may have seen only the Chinese headings.
+fn describe_columns(kind: &Kind<'_>, wanted: &[&[&str]]) -> String {
+    let describe = |names: &&[&str]| match kind.columns.iter().find(|column| column.en == names[0]) {
+        Some(column) if is_chinese() && !column.zh.is_empty() => format!("{}（{}）", column.zh, column.en),
+        _ => names[0].to_owned(),
     };
-    names.iter().map(describe).collect::<Vec<_>>().join(&tr!(", "))
-}
-
-/// The usual Chinese heading of a column.
-fn chinese_heading(name: &str) -> Option<&'static str> {
-    match ALIASES.iter().chain(BOOK).find(|column| column.name == name) {
-        Some(column) => Some(column.headings[0]),
-        None => statement_columns().find(|column| column.en == name).map(|column| column.zh),
-    }
+    wanted.iter().map(describe).collect::<Vec<_>>().join(&tr!(", "))
 }

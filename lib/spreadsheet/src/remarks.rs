@@ -47,25 +47,44 @@ fn normalize(text: &str) -> String {
     to_half_width(strip_protection(text)).replace(is_blank, "").to_lowercase()
 }
 
-/// True if a cell marks its row as a total.
+/// True for the label of a total, such as `本页合计`, `合计：6人` or `合计 total`. A name or a remark that has such a word
+/// inside is none.
 pub fn is_total(cell: &str) -> bool {
     let cell = normalize(cell);
-    ["合计", "总计", "小计", "共计"].iter().any(|word| cell.contains(word)) || cell.starts_with("total")
+    let label = cell.split([':', '(']).next().unwrap_or_default();
+    let is_label = |word: &&str| {
+        label.ends_with(word)
+            || label.strip_prefix(word).is_some_and(|rest| rest.is_ascii() || is_count(rest))
+    };
+    ["合计", "总计", "小计", "共计"].iter().any(is_label)
+        || ["total", "totals", "subtotal", "grandtotal"].contains(&label)
+}
+
+/// True for a number of rows with its unit, such as `120人`.
+pub fn is_count(cell: &str) -> bool {
+    cell.strip_suffix(['人', '条', '笔', '家']).is_some_and(|count| count.parse::<u32>().is_ok())
 }
 
 /// True if the filled cells of a row are a note or signatures: `注：退费为负数`, or `制表人：` `张三`. A row with an id or
-/// an amount is no note. If the row `follows_note`, it may be a further line of that note, which has no label.
-pub fn is_note(cells: &[&str], follows_note: bool) -> bool {
+/// an amount is no note.
+pub fn is_note(cells: &[&str]) -> bool {
     // Each further cell has words, or is the value of the label before it.
     let is_remark = |pair: &[&str]| is_words(pair[1]) || pair[0].ends_with([':', '：']);
     match cells {
         [only] if is_row_count(only) => true,
         // The client of a database underlines the headings.
         [_, ..] if cells.iter().all(|cell| cell.len() > 1 && cell.bytes().all(|byte| byte == b'-')) => true,
-        [only] if follows_note && is_words(only) => true,
         [first, ..] => has_note_label(first) && cells.windows(2).all(is_remark),
         [] => false,
     }
+}
+
+/// True for the heading of a column with the names of persons, with addresses or with remarks.
+pub fn is_remark_heading(heading: &str) -> bool {
+    let heading = normalize(heading);
+    ["姓名", "地址", "住址", "备注", "psn_name", "addr", "remark", "memo", "comment", "note"]
+        .iter()
+        .any(|word| heading.contains(word))
 }
 
 /// True for the line with which the client of a database ends its output, such as `(3 rows)`.
@@ -76,7 +95,7 @@ fn is_row_count(cell: &str) -> bool {
 }
 
 /// True for a Chinese text that is no amount.
-fn is_words(cell: &str) -> bool {
+pub fn is_words(cell: &str) -> bool {
     cell.contains(is_chinese) && yuan::parse_lenient(cell).is_none()
 }
 

@@ -1,46 +1,9 @@
 //! A table as typed columns and cells, and the writers of csv: one for spreadsheets, and one for programs.
 
+pub use crate::kind::{Column, ColumnType, column};
 use crate::yuan;
 use std::borrow::Cow;
 use std::io::{self, Write};
-
-/// The type of a column.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ColumnType {
-    /// Ids and codes, which are always text.
-    Id,
-    /// Text for people.
-    Words,
-    /// Text for people that may take several lines.
-    Remarks,
-    /// What a user has typed. It stays whole, and never becomes a number, a date or a formula.
-    Typed,
-    /// Amounts in yuan.
-    Money,
-    /// Numbers of things.
-    Count,
-    /// Dates like 2026-10-03.
-    Day,
-    /// Empty cells that people fill in.
-    Entry,
-}
-
-/// A column, with its heading in both languages. The workbook has only the Chinese one.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Column {
-    /// The Chinese heading.
-    pub zh: &'static str,
-    /// The English heading. It names the column when a file is read.
-    pub en: &'static str,
-    /// The type of its cells.
-    pub kind: ColumnType,
-    /// Its width in the workbook, in digits.
-    pub width: u8,
-}
-
-pub const fn column(zh: &'static str, en: &'static str, kind: ColumnType, width: u8) -> Column {
-    Column { zh, en, kind, width }
-}
 
 /// The content of a cell.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -107,7 +70,7 @@ impl<W: Write> PlainCsvWriter<W> {
 }
 
 /// Unwraps the I/O error in an error of the csv crate. Its own conversion would hide the kind, such as a full disk.
-pub(crate) fn csv_io_error(error: csv::Error) -> io::Error {
+fn csv_io_error(error: csv::Error) -> io::Error {
     if !error.is_io_error() {
         return io::Error::other(error);
     }

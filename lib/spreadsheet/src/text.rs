@@ -3,7 +3,7 @@
 //! The decoding of files and characters comes from [`runtime::text`], and is exported here as well.
 
 use jiff::Timestamp;
-use jiff::civil::Date;
+use jiff::civil::{Date, DateTime};
 use jiff::fmt::temporal::Pieces;
 use jiff::tz::{self, Offset};
 pub use runtime::text::{TextReader, detect_encoding, is_blank, read_to_string, to_half_width};
@@ -20,9 +20,16 @@ pub fn english_part(text: &str) -> String {
     english.trim().to_ascii_lowercase()
 }
 
-/// Parses a day as [`parse_day`] does, with a time and perhaps an offset: `2026/10/3 9:15`, `2026-10-03 01:15:00+00`.
+/// Parses a day as [`parse_day`] does, with a time and perhaps an offset: `2026/10/3 9:15`, `2026-10-03 01:15:00+00`,
+/// `20261003091500`.
 pub fn parse_time(text: &str) -> Option<Timestamp> {
-    let (day, time) = text.trim().split_once([' ', 'T'])?;
+    let text = text.trim();
+    if text.len() == 14
+        && let Ok(time) = DateTime::strptime("%Y%m%d%H%M%S", text)
+    {
+        return BEIJING.to_timestamp(time).ok();
+    }
+    let (day, time) = text.split_once([' ', 'T'])?;
     // Spreadsheets write the hour without a zero, and databases a space before the offset.
     let (hour, rest) = time.split_once(':')?;
     let text = format!("{}T{hour:0>2}:{}", parse_day(day)?, rest.replace(" +", "+").replace(" -", "-"));
@@ -49,6 +56,16 @@ pub fn parse_day(text: &str) -> Option<String> {
 
     let year = year.digits.parse().ok().filter(|year| *year >= 1970)?;
     Some(Date::new(year, month.digits.parse().ok()?, day.digits.parse().ok()?).ok()?.to_string())
+}
+
+/// Parses a day as databases write it, too: with a time, or as `20250301` or `20250301093000`.
+pub fn parse_exported_day(text: &str) -> Option<String> {
+    let date = text.split([' ', 'T']).next().unwrap_or_default();
+    if matches!(date.len(), 8 | 14) && date.bytes().all(|byte| byte.is_ascii_digit()) {
+        parse_day(&format!("{}-{}-{}", &date[..4], &date[4..6], &date[6..8]))
+    } else {
+        parse_day(text).or_else(|| parse_day(date))
+    }
 }
 
 /// Parses a month that is written with the year first, and returns it as `2026-10`.
@@ -123,6 +140,7 @@ mod tests {
         for text in [
             "2026-10-03 09:15:00",
             "2026-10-03T09:15",
+            "20261003091500",
             "2026/10/3 9:15",
             "2026-10-03 09:15:00.000",
             "2026-10-03 01:15:00+00",

@@ -1,6 +1,7 @@
 //! The details page: one row for each movement of a month. There may be millions, so they are never
 //! all in memory.
 
+use crate::columns::DETAILS;
 use crate::data::{LocalTime, Parties, Span, StatementData, Turnover};
 use crate::words;
 use client::{Reason, explain};
@@ -8,7 +9,6 @@ use ledger::decision::Skipped;
 use ledger::query::movements::Movement;
 use ledger::state::Use;
 use ledger::{Fen, Position, Reference};
-use spreadsheet::columns::DETAILS;
 use spreadsheet::sheet::{Cell, Column, text};
 use std::collections::BTreeMap;
 

@@ -2,13 +2,13 @@
 //!
 //! Usually the first ten columns of a sheet are printed, and the others are for programs.
 
+use crate::columns::{LINES, ORDER};
 use crate::data::{ClearingLine, LocalTime, StatementData};
 use crate::marks::{LINES_SHEET, Mark, ORDER_SHEET};
 use crate::summary::{AreaPair, Counting, Side, closed_amount, total};
 use crate::words::{self, Direction};
 use ledger::Province;
 use ledger::state::Use;
-use spreadsheet::columns::{LINES, ORDER};
 use spreadsheet::sheet::{Cell, Column, ColumnType, Sheet, column, text};
 use spreadsheet::yuan;
 use std::collections::BTreeMap;

@@ -38,6 +38,7 @@ pub mod rankings;
 pub mod read;
 pub mod summary;
 
+mod columns;
 mod forms;
 pub mod words;
 mod workbook;
@@ -45,16 +46,16 @@ mod workbook;
 #[cfg(test)]
 mod tests;
 
+use crate::columns::DETAILS;
 use check::CheckItem;
 use data::{CrossBorder, StatementData};
 use details::MovementTotals;
 use files::{Draft, MovedFile, WrittenFile, io_error};
 use ledger::query::movements::Movement;
 use runtime::CliError;
-use spreadsheet::TableReader;
-use spreadsheet::columns::DETAILS;
 use spreadsheet::sheet::{CsvWriter, Sheet};
 use spreadsheet::xlsx_errors::catch_workbook_errors;
+use spreadsheet::{Input, Kind, TableReader};
 use std::collections::BTreeSet;
 use std::fs::File;
 use std::io;
@@ -203,7 +204,7 @@ fn write_workbook(
     pairs: &[AreaPair],
     payees: Option<forms::Form>,
     check: Sheet,
-    details: workbook::Details<File>,
+    details: workbook::Details,
 ) -> Result<Draft, CliError> {
     let mut draft = Draft::create(dir, format!("{}.xlsx", data.file_stem()))?;
 
@@ -223,8 +224,8 @@ fn write_workbook(
 }
 
 /// Opens the details that were just written.
-fn reopen(details: &Draft) -> Result<TableReader<File>, CliError> {
+fn reopen(details: &Draft) -> Result<TableReader, CliError> {
     let file = File::open(&details.part.path).map_err(|error| details.write_error(&error))?;
-    TableReader::open(file, &[&["row", "amount"]])
+    TableReader::open(&Input::from(file), &Kind { columns: DETAILS, key: &[&["row"]], required: &[] })
         .map_err(|error| details.write_error(&io::Error::other(error)))
 }

@@ -2,25 +2,30 @@
 
 mod orders;
 
+use crate::columns::LINES;
 use crate::data::Parties;
 use crate::diff::{StatementId, expected_area, parse_area};
 use crate::words;
-use files::io_error;
 use ledger::{Area, FileNumber, Province};
 use proto::v1::DisputeReason;
 use ring::digest::{SHA256, digest};
 use runtime::CliError;
 use spreadsheet::yuan;
-use spreadsheet::{TableInput, TableReader, sheet_names};
+use spreadsheet::{Input, Kind, TableReader, sheet_names};
 use std::collections::HashMap;
-use std::fs::File;
-use std::io::Read;
 use std::path::Path;
 
 /// The name of the sheet of lines.
 pub const LINES_SHEET: &str = "清算";
 /// The name of the payment order.
 pub const ORDER_SHEET: &str = "付款单";
+
+/// It has no key, so that a mark beside a total is seen.
+const LINES_KIND: Kind<'_> = Kind {
+    columns: LINES,
+    key: &[],
+    required: &[&["mark"], &["number"], &["payer"], &["payee"], &["line"], &["outstanding"]],
+};
 
 /// The mark of a clearing line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -127,30 +132,19 @@ impl MarkedLine {
 /// # Errors
 /// The file cannot be read, has no such sheet, or has an incomplete mark.
 pub fn read(path: &Path) -> Result<MarkedLines, CliError> {
-    let unreadable = |error| io_error("read", path, &error);
-    let mut file = File::open(path).map_err(unreadable)?;
-    let is_file = file.metadata().map_err(unreadable)?.is_file();
-    let marked = if is_file {
-        read_lines(|| File::open(path).map_err(|error| error.to_string()))
-    } else {
-        // A pipe can be read only once.
-        let mut bytes = Vec::new();
-        file.read_to_end(&mut bytes).map_err(unreadable)?;
-        read_lines(|| Ok(&bytes[..]))
-    };
+    let marked = Input::open(path).and_then(|input| read_lines(&input));
     marked.map_err(|error| {
         let next = tr!("correct the file, and try again");
         CliError::usage(tr!("cannot read the marks in {}", path.display())).because(error).next(next)
     })
 }
 
-/// Reads both sheets with marks. Each call of `open` reads the file from its beginning.
-fn read_lines<R: TableInput>(open: impl Fn() -> Result<R, String>) -> Result<MarkedLines, String> {
+/// Reads both sheets with marks.
+fn read_lines(input: &Input) -> Result<MarkedLines, String> {
     let in_order_sheet = |why: String| tr!("sheet {ORDER_SHEET}: {why}", ORDER_SHEET, why);
-    let mut orders = orders::read(&open).map_err(in_order_sheet)?;
-    let columns: &[&str] = &["mark", "number", "payer", "payee", "line", "outstanding"];
+    let mut orders = orders::read(input).map_err(in_order_sheet)?;
     let mut reader =
-        TableReader::open(open()?, &[columns]).map_err(|cause| explain_missing_sheet(open(), &cause))?;
+        TableReader::open(input, &LINES_KIND).map_err(|cause| explain_missing_sheet(input, &cause))?;
 
     let mut lines = Vec::new();
     let mut marked_rows = HashMap::new();
@@ -179,10 +173,7 @@ fn read_lines<R: TableInput>(open: impl Fn() -> Result<R, String>) -> Result<Mar
 }
 
 /// The current row, if it has a mark of its own or one from the payment order.
-fn read_line(
-    reader: &TableReader<impl Read>,
-    orders: &mut [orders::Order],
-) -> Result<Option<MarkedLine>, String> {
+fn read_line(reader: &TableReader, orders: &mut [orders::Order]) -> Result<Option<MarkedLine>, String> {
     let row = reader.line();
     let own_entry = read_mark(reader)?;
     let is_line = !reader.cell("payer")?.is_empty();
@@ -193,8 +184,8 @@ fn read_line(
         return Ok(None);
     }
 
-    let payer = reader.read("payer", &expected_area(), parse_area)?;
-    let payee = reader.read("payee", &expected_area(), parse_area)?;
+    let payer = reader.read("payer", expected_area, parse_area)?;
+    let payee = reader.read("payee", expected_area, parse_area)?;
     let entry = orders::effective_mark(orders, reader, Parties { payer, payee }, own_entry)?;
     let Some(MarkEntry { mark, number }) = entry else { return Ok(None) };
 
@@ -205,7 +196,7 @@ fn read_line(
 }
 
 /// The mark of the current row, with its number.
-fn read_mark(reader: &TableReader<impl Read>) -> Result<Option<MarkEntry>, String> {
+fn read_mark(reader: &TableReader) -> Result<Option<MarkEntry>, String> {
     let row = reader.line();
     let number = reader.typed_text("number")?;
     if reader.cell("mark")?.is_empty() {
@@ -220,7 +211,7 @@ fn read_mark(reader: &TableReader<impl Read>) -> Result<Option<MarkEntry>, Strin
     }
 
     let parse_mark = |text: &str| words::parse(&text.replace(':', "："), &Mark::ALL, Mark::word);
-    let mark = reader.read("mark", &tr!("mark from the list, such as 确认"), parse_mark)?;
+    let mark = reader.read("mark", || tr!("a mark from the list, such as 确认"), parse_mark)?;
     let number = match mark {
 Mark::Dispute(_) if number.is_empty() => return Err(tr!("row {row} needs the case number of the dispute", row)),
 Mark::Dispute(_) => case_number(&number).ok_or_else(|| {
@@ -238,12 +229,12 @@ Mark::Confirm | Mark::Pay | Mark::PayPart => number,
 }
 
 /// The amount in the column for a part payment. Statements of earlier versions have none.
-fn part_payment(reader: &TableReader<impl Read>) -> Result<i128, String> {
+fn part_payment(reader: &TableReader) -> Result<i128, String> {
     if reader.has("part") { reader.fen("part") } else { Ok(0) }
 }
 
 /// The amount that the mark of the current row pays.
-fn paid_amount(reader: &TableReader<impl Read>, mark: Mark, outstanding: i128) -> Result<i128, String> {
+fn paid_amount(reader: &TableReader, mark: Mark, outstanding: i128) -> Result<i128, String> {
     let row = reader.line();
     match (mark, part_payment(reader)?) {
         (Mark::PayPart, part) if (1..=outstanding).contains(&part) => Ok(part),
@@ -269,8 +260,8 @@ fn case_number(typed: &str) -> Option<String> {
 }
 
 /// The reason why a file has no lines to mark.
-fn explain_missing_sheet(file: Result<impl TableInput, String>, cause: &str) -> String {
-    match file.and_then(sheet_names) {
+fn explain_missing_sheet(input: &Input, cause: &str) -> String {
+    match sheet_names(input) {
         Err(error) => error,
         Ok(Some(names)) if names.iter().all(|name| name != LINES_SHEET) => {
             tr!("it has no sheet {SHEET}: a preliminary statement has no lines to mark", LINES_SHEET)

@@ -1,10 +1,10 @@
 //! The summary of a statement: payables and receivables by pairs of areas, and by province.
 
+use crate::columns::SUMMARY;
 use crate::data::{ClearingLine, Parties, StatementData, Turnover};
 use crate::words::{self, Direction};
 use ledger::state::Use;
 use ledger::{Area, Province};
-use spreadsheet::columns::SUMMARY;
 use spreadsheet::sheet::{Cell, Column, ColumnType, Sheet, column, text};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -15,7 +15,7 @@ use rust_xlsxwriter::{
 use spreadsheet::TableReader;
 use spreadsheet::sheet::{Cell, Column, ColumnType, Sheet};
 use spreadsheet::yuan;
-use std::io::{Read, Write};
+use std::io::Write;
 use std::path::Path;
 
 /// The most rows of details in the workbook. A sheet holds 1,048,576 rows.
@@ -35,20 +35,20 @@ const ENTRY_COLOR: Color = Color::RGB(0xFFF9DB);
 const HEADING_COLOR: Color = Color::RGB(0xEDEDED);
 
 /// The source of the details.
-pub enum Details<R: Read> {
+pub enum Details {
     /// The rows of the csv file.
-    Rows(Box<TableReader<R>>),
+    Rows(Box<TableReader>),
     /// There are too many rows for a sheet. The csv file with this name has them.
     Elsewhere(String),
 }
 
 /// Writes the workbook: `forms`, the details, and `trailing_forms`. The details wait in a temporary file in `dir`.
-pub fn write<R: Read>(
+pub fn write(
     out: impl Write + Send,
     dir: &Path,
     data: &StatementData,
     forms: &[Form],
-    details: Details<R>,
+    details: Details,
     trailing_forms: &[Form],
 ) -> Result<()> {
     let mut book = empty_book(&properties(data, "跨省共济清算对账单")?)?;
@@ -226,7 +226,7 @@ impl Styles {
 
     fn of(&self, kind: ColumnType) -> &Variants {
         match kind {
-            ColumnType::Id => &self.id,
+            ColumnType::Id | ColumnType::Document => &self.id,
             ColumnType::Words | ColumnType::Remarks => &self.words,
             ColumnType::Typed => &self.typed,
             ColumnType::Money => &self.money,

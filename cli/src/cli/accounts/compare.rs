@@ -6,13 +6,12 @@ mod spent;
 use super::{AccountsArgs, fen, total};
 use crate::cli_error::{CliError, Exit};
 use crate::person_key::{self, KeyArgs};
-use crate::progress::RowProgress;
+use crate::progress::{RowProgress, Terminal};
 use client::{Client, PostingKind};
 use comfy_table::Cell;
-use load::book::cells::PERSON;
-use load::book::{Book, BookRows};
+use load::kinds::{self, PERSON};
 use load::sorter::{ExternalSorter, SortRow};
-use load::{PassProgress, RowSum, Scope};
+use load::{PassProgress, RowSum, Rows, Scope, Table, TableOptions};
 use operator::show::{self, Output};
 use serde_json::json;
 use spent::{SpentRows, SpentSums};
@@ -22,14 +21,6 @@ use uuid::Uuid;
 
 /// The line number for rows from the ledger. It sorts them before the rows of the book about the same person.
 const LEDGER_LINE: u64 = 0;
-const LAYOUTS: &[&[&str]] = &[
-    &["certno", "amount"],
-    &["certno", "balance"],
-    &["certno", "frozen"],
-    &["person", "amount"],
-    &["person", "balance"],
-    &["person", "frozen"],
-];
 
 const COLUMNS_HELP: &str = "\
 The file for --theirs has these columns, in any order, with these names or the usual Chinese ones.
@@ -119,13 +110,14 @@ struct Comparison {
 }
 
 pub async fn run(target: &AccountsArgs, args: &CompareArgs) -> Result<Exit, CliError> {
-    let mut book = Book::open(&args.theirs, args.key.read()?, LAYOUTS)?;
-    book.odd_numbers = gateway::OddNumbers::Admit;
-    let mut rows = book.rows()?;
+    let key = args.key.read()?;
     let (client, scope) = target.connect().await?;
-    if let Some(key) = book.key() {
+    if let Some(key) = &key {
         person_key::check(key, &client).await?;
     }
+    let book = Table::open(&args.theirs, &kinds::BOOK, TableOptions::for_lookups(key), &Terminal)?;
+    let mut rows = book.rows()?;
+    rows.check_person_key()?;
     let is_outside = client.province(scope.province()).await?.value.accounts_outside;
     spent::require_column(&rows, &scope, is_outside)?;
     // A book may have both balances and frozen money. Of an account that is kept outside, the ledger has only the latter.
@@ -154,10 +146,6 @@ pub async fn run(target: &AccountsArgs, args: &CompareArgs) -> Result<Exit, CliE
         spent: None,
     };
     comparison.add_book(&mut rows, column, &mut sorter)?;
-    book.check_unchanged()?;
-    if let Some(warning) = rows.documents.odd_warning() {
-        show::warning(&warning);
-    }
     let mut last: Option<PersonRows> = None;
     sorter.for_each(|row| {
         if let Some(previous) = last.take_if(|rows| rows.person != row.key) {
@@ -225,18 +213,22 @@ async fn add_ledger(
 impl Comparison {
     fn add_book(
         &mut self,
-        rows: &mut BookRows,
+        rows: &mut Rows,
         column: &str,
         sorter: &mut ExternalSorter,
     ) -> Result<(), CliError> {
         let mut progress = RowProgress::new(tr!("reading the book"), None);
         while rows.advance()? {
             let line = rows.line();
-            let fen = rows.fen(column);
-            self.book.add(RowSum { rows: 1, fen: fen.as_ref().map_or(0, |fen| i128::from(*fen)) });
+            let Some(row) =
+                rows.parse(|rows| Ok((rows.person(PERSON)?, rows.ledger_fen(column)?))).transpose()
+            else {
+                continue;
+            };
+            self.book.add(RowSum { rows: 1, fen: rows.ledger_fen(column).map_or(0, i128::from) });
             progress.set(self.book.rows);
-            match rows.person(PERSON).and_then(|person| Ok((person.as_u128(), fen?))) {
-                Ok((key, fen)) => sorter.add(SortRow { key, line, fen })?,
+            match row {
+                Ok((person, fen)) => sorter.add(SortRow { key: person.as_u128(), line, fen })?,
                 Err(cause) => self.report_unreadable(line, &cause),
             }
         }
@@ -279,7 +271,7 @@ impl Comparison {
         self.differences[kind as usize] += 1;
         match self.output {
             Output::Json => show::line(json!({ "difference": kind.name(), "line": line, "problem": cause })),
-            Output::Table => show::line(tr!("line {line}: {}: {why}", line, kind.label(), cause)),
+            Output::Table => show::line(tr!("{}: {}", kind.label(), cause)),
         }
     }
 

@@ -1,10 +1,11 @@
 //! `gongji load conflicts`: the national agency reviews and decides what exports could not load.
 
 use crate::cli_error::{CliError, Exit};
+use crate::progress::Terminal;
 use client::Caller;
 use client::trust::Purpose;
-use load::update::conflicts::{Arbiter, Decision, LAYOUTS, Review};
-use load::{Book, ClusterClock};
+use load::update::conflicts::{Arbiter, Decision, Review};
+use load::{ClusterClock, Table, TableOptions, kinds};
 use operator::connect::{Nodes, connect};
 use operator::show::{self, Output};
 use serde_json::json;
@@ -28,7 +29,7 @@ pub struct ConflictsArgs {
 }
 
 pub async fn run(args: &ConflictsArgs) -> Result<Exit, CliError> {
-    let book = Book::open(&args.file, None, LAYOUTS)?;
+    let table = Table::open(&args.file, &kinds::CONFLICTS, TableOptions::for_lookups(None), &Terminal)?;
     let node = connect(&args.nodes, Purpose::Caller(Caller::National)).await?;
     let info = node.ledger_info("load", &args.nodes, DEADLINE).await?;
     let client = args.nodes.client()?.acting_as(Caller::National).within(DEADLINE);
@@ -63,6 +64,6 @@ pub async fn run(args: &ConflictsArgs) -> Result<Exit, CliError> {
             )),
         }
     };
-    arbiter.load(&book, show).await?;
+    arbiter.load(&table, show).await?;
     Ok(exit)
 }

@@ -1,54 +1,46 @@
 //! `gongji load persons --update`: shows and sends the differences between an export and the ledger.
 
-use super::{LoadArgs, Terminal, connect_agency, print_rejects, show_report};
+use super::{LoadArgs, Options, Prepared, print_rejects, remarks_label, show_report};
 use crate::cli::interrupted;
 use crate::cli_error::{CliError, Exit};
+use crate::progress::Terminal;
 use comfy_table::Cell;
 use load::update::{Change, ChangedPerson, ExportRow, UnknownPersons, Update, UpdateReport, UpdateTally};
-use load::{CheckedFile, ReadRow, Silent};
 use operator::show::{self, Output};
 use serde_json::{Map, Value, json};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 #[derive(Debug, clap::Args)]
 pub struct UpdateArgs {
     /// Make the ledger say what the file says: status, kind of insurance, area, retirement, termination and death
     #[arg(long)]
     pub update: bool,
-    /// With --update: leave out the persons whom no agency has enrolled
+    /// With --update: leave out the persons whom no agency has enrolled. With externally held accounts, they always are
     #[arg(long, requires = "update")]
     known_only: bool,
     /// With --update: list and count the changes, and send nothing
     #[arg(long, requires = "update", conflicts_with = "check")]
     dry_run: bool,
-    /// With --update: the most persons whose relations the file may end
-    /// [default: 1 % of the agency's persons in the ledger, and at least 10]
+    /// With --update: the most persons whose insurance the file may end or stop
+    /// [default: 1 % of the agency's persons in the ledger for ends, 10 % for stops, and at least 10]
     #[arg(long, value_name = "N", requires = "update")]
     max_ended: Option<u64>,
 }
 
-pub async fn run(args: &LoadArgs, options: &UpdateArgs, ids_out: Option<&Path>) -> Result<Exit, CliError> {
-    let mut book = args.open_book(ExportRow::LAYOUTS)?;
-    let agency = if args.check { None } else { Some(connect_agency(args, &book).await?) };
-
-    let checked = CheckedFile::read_with_duplicates::<ExportRow>(&mut book, &Terminal)?;
-    checked.check_control_totals(&book, args.count, None)?;
-    book.check_not_cut()?;
-    if let Some(path) = ids_out {
-        // The file of ids has each person once.
-        let without_duplicates = CheckedFile::read::<ExportRow>(&mut book, &Silent)?;
-        load::write_ids::<ExportRow>(&book, &without_duplicates, path, &Terminal)?;
-    }
+pub async fn run(args: &LoadArgs, options: &UpdateArgs, ids_out: Option<PathBuf>) -> Result<Exit, CliError> {
+    let Prepared { table, agency, _lock } =
+        args.prepare::<ExportRow>(&Options { ids_out, ..Options::default() }).await?;
     let Some(agency) = agency else {
-        let report = load::dry_run::<ExportRow>(&book, &checked, args.rejects.as_deref(), &Terminal)?;
-        return Ok(show_report::<ExportRow>(args, &report));
+        let report = load::dry_run::<ExportRow>(&table, args.rejects.as_deref(), &Terminal)?;
+        return Ok(show_report(args, &table, &report));
     };
 
+    // Every province holds the ledger, which deletes nobody.
+    let enrols = agency.needs_all_persons() && !options.known_only;
     let update = Update {
-        book: &book,
-        checked: &checked,
+        table: &table,
         agency: &agency,
-        unknown: if options.known_only { UnknownPersons::LeaveOut } else { UnknownPersons::Enrol },
+        unknown: if enrols { UnknownPersons::Enrol } else { UnknownPersons::LeaveOut },
         rejects: args.rejects.as_deref(),
         observer: &Terminal,
     };
@@ -69,10 +61,7 @@ async fn compare_and_send(
     output: Output,
 ) -> Result<UpdateReport, CliError> {
     let plan = update.compare().await?;
-    let plausible = match plan.check_age(update).await {
-        Ok(()) => plan.check_endings(update, options.max_ended).await,
-        outdated => outdated,
-    };
+    let plausible = plan.check(update, options.max_ended).await;
     if options.dry_run {
         let report = update.dry_run(plan, |person| {
             print_person(&person, output);
@@ -81,10 +70,10 @@ async fn compare_and_send(
         if matches!(output, Output::Table) {
             show::line(tr!(
                 "{} was only compared with the ledger: nothing was sent",
-                update.book.path.display()
+                update.table.path.display()
             ));
         }
-        print_report(&report, output);
+        print_report(&report, update.table.remarks(), output);
         return plausible.map(|()| report);
     }
 
@@ -93,7 +82,7 @@ async fn compare_and_send(
     }
     plausible?;
     let report = update.send(plan).await?;
-    print_report(&report, output);
+    print_report(&report, update.table.remarks(), output);
     Ok(report)
 }
 
@@ -116,15 +105,20 @@ fn print_person(person: &ChangedPerson, output: Output) {
     }
 }
 
-fn print_report(report: &UpdateReport, output: Output) {
+fn print_report(report: &UpdateReport, remarks: u64, output: Output) {
     let tally = &report.tally;
     let counts = [
         ("file", tr!("in the file"), tally.rows()),
         ("changed", tr!("with changes"), tally.changed),
         ("already", tr!("already in the ledger"), tally.unchanged),
         ("left_out", tr!("left out: not in the ledger, or insured elsewhere"), tally.left_out),
-        ("passed_over", tr!("passed over: former, lower or supplementary insurance"), tally.passed_over),
+        (
+            "passed_over",
+            tr!("passed over: void, former, lower or supplementary insurance"),
+            tally.passed_over,
+        ),
         ("rejected", tr!("rejected"), tally.rejected),
+        ("remarks", remarks_label(), remarks),
     ];
     match output {
         Output::Json => {
@@ -146,7 +140,8 @@ fn print_report(report: &UpdateReport, output: Output) {
             }
             let mut table = show::bare_table();
             table.add_row([Cell::new(""), show::number(tr!("ROWS"))]);
-            for (_, label, rows) in counts {
+            for (_, label, rows) in counts.into_iter().filter(|(key, _, rows)| *key != "remarks" || *rows > 0)
+            {
                 table.add_row([Cell::new(label), show::number(rows)]);
             }
             show::line(show::render(&table));

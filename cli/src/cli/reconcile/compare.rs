@@ -2,12 +2,14 @@
 
 mod held_rows;
 
-use crate::cli::family_aid;
+use crate::cli::till_rows;
+use crate::cli_error::CliError;
+use crate::progress::Terminal;
 use held_rows::HeldRows;
 use ledger::Institution;
+use load::{Rows, Table, TableOptions, kinds};
 use spreadsheet::text::parse_day;
-use spreadsheet::yuan;
-use spreadsheet::{TableInput, TableReader};
+use std::path::Path;
 
 /// The columns with amounts, in the order of [`Parts::to_array`].
 pub const AMOUNT_COLUMNS: [&str; 4] = ["psn_part_amt", "acct_pay", "acct_mulaid_pay", "psn_cash_pay"];
@@ -70,11 +72,8 @@ impl RowTotals {
     }
 }
 
-/// The columns that may name a row, the best one first.
-const ID_COLUMNS: [&str; 5] = ["setl_id", "medins_setl_id", "msgid", "reference", "bill"];
-
-/// The column that marks refunds, in files that have them above zero.
-const REFUND_COLUMN: &str = "refd_setl_flag";
+/// The best of the columns that may name a row.
+const SETTLEMENT_COLUMN: &str = "setl_id";
 
 /// Identifies a row of the day.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -182,7 +181,6 @@ struct TheirRow {
 
 /// The settlement that a row refunds.
 const ORIGINAL_COLUMN: &str = "init_setl_id";
-const INSTITUTION_COLUMN: &str = "fixmedins_code";
 
 /// The form in which an id is compared, if that is another: the ledger may have a number by its hash, and a sandbox may stand
 /// in for the platform.
@@ -201,17 +199,10 @@ impl TheirRow {
         Parts::from_array(self.parts.map(i128::from))
     }
 
-    /// Reads the current row, whose id is in `id_column`.
-    fn read(
-        reader: &TableReader<impl TableInput>,
-        id_column: &str,
-        aid_only: bool,
-    ) -> Result<TheirRow, String> {
+    fn read(reader: &Rows, aid_only: bool) -> Result<TheirRow, String> {
+        let id_column = reader.key_column();
         let id = reader.id(id_column)?;
-        let fen = |column| match reader.fen(column)? {
-            fen if fen.abs() <= yuan::MAX_NUMERIC_FEN => Ok(fen),
-            _ => Err(reader.invalid_cell_error(column, &tr!("amount such as 1,234.50"))),
-        };
+        let fen = |column| till_rows::fen(reader, column);
         let parts = if aid_only {
             let aid = fen(AID_COLUMN)?;
             // A row without aid is not compared, but its sign shows how the file writes refunds.
@@ -222,58 +213,41 @@ impl TheirRow {
             [amount?, account?, aid?, cash?]
         };
         if !is_id(id_column, &id) {
-            let expected = tr!("id such as 1311-0: keep the column as text");
+            let expected = tr!("an id such as 1311-0: keep the column as text");
             return Err(reader.invalid_cell_error(id_column, &expected));
         }
-        let flag = |text: &str| match text {
-            "" | "0" | "否" => Some(false),
-            "1" | "是" => Some(true),
-            _ => None,
-        };
-        let is_refund =
-            reader.has(REFUND_COLUMN) && reader.read(REFUND_COLUMN, &tr!("1 for a refund, or 0"), flag)?;
         // A revision has no number of its own, so a refund is found by its settlement.
-        let original =
-            (parts[0] < 0 && reader.has(ORIGINAL_COLUMN)).then(|| reader.id(ORIGINAL_COLUMN)).transpose()?;
+        let original = (parts[0] < 0).then(|| reader.text(ORIGINAL_COLUMN));
         let id = original.filter(|original| !original.is_empty() && id_column != "msgid").unwrap_or(id);
         let whole = Parts::from_hospital(parts);
-        let aid = family_aid::aid_of_ledger(reader)?;
+        let aid = till_rows::aid_of_ledger(reader)?;
         // The ledger has seen only the share that the platform's own aid has left.
         let parts = Parts { amount: whole.amount - (whole.aid - aid), aid, ..whole };
         let parts = parts.to_array().map(|fen| fen as i64); // checked above
         Ok(TheirRow {
             id: common_form(&id).map_or_else(|| id.into(), Into::into),
-            institution: reader.id(INSTITUTION_COLUMN).ok().and_then(|code| Institution::new(&code)),
+            institution: Institution::new(&reader.text("fixmedins_code")),
             parts,
             line: reader.line().try_into().unwrap_or(u32::MAX),
             is_matched: false,
-            is_flagged: is_refund,
+            is_flagged: till_rows::has_refund_flag(reader)?,
         })
     }
 }
 
 impl TheirRows {
-    /// Reads a table of at most `max_rows` rows, which needs only the amounts that are compared. An error describes the
-    /// problem.
-    pub fn from_reader(file: impl TableInput, max_rows: usize, aid_only: bool) -> Result<TheirRows, String> {
-        let amounts: &[&str] = if aid_only { &[AID_COLUMN] } else { &AMOUNT_COLUMNS };
-        let mut layouts = ID_COLUMNS.map(|name| [&[name], amounts].concat()).to_vec();
-        // A Chinese heading is known only if one of the layouts has its column.
-        let optional = [REFUND_COLUMN, ORIGINAL_COLUMN, INSTITUTION_COLUMN, family_aid::COLUMN];
-        layouts.push([&layouts[0][..], &AMOUNT_COLUMNS, &optional].concat());
-        let mut reader =
-            TableReader::open_export(file, &layouts.iter().map(Vec::as_slice).collect::<Vec<_>>())?;
-        let id_column = ID_COLUMNS.into_iter().find(|name| reader.has(name)).unwrap_or(ID_COLUMNS[0]);
-        let mut rows = Vec::new();
-        while reader.advance_past_totals(id_column)? {
-            if rows.len() == max_rows {
-                return Err(tr!(
-                    "it has more than {} rows: compare a day or an institution at a time, or raise --max-rows",
-                    max_rows
-                ));
-            }
-            rows.push(TheirRow::read(&reader, id_column, aid_only)?);
+    /// Reads a table of at most `max_rows` rows, which needs only the amounts that are compared.
+    pub fn read(path: &Path, max_rows: usize, aid_only: bool) -> Result<TheirRows, CliError> {
+        let kind = if aid_only { &kinds::AID_OF_SETTLEMENTS } else { &kinds::SETTLEMENTS };
+        let table = Table::open(path, kind, TableOptions::for_lookups(None), &Terminal)?;
+        if table.count() > max_rows as u64 {
+            return Err(table.read_error(tr!(
+                "it has more than {} rows: compare a day or an institution at a time, or raise --max-rows",
+                max_rows
+            )));
         }
+        let mut rows = Vec::new();
+        table.for_each(|row| TheirRow::read(row, aid_only).map(|row| rows.push(row)))?;
         // Platforms flag the cancelled settlement, too. So in a file with signs, only a further row of a bill is a refund.
         let has_signs = rows.iter().any(|row| row.is_flagged && row.parts[0] < 0);
         rows.sort_unstable_by(|left, right| left.id.cmp(&right.id));
@@ -287,10 +261,13 @@ impl TheirRows {
         rows.sort_unstable_by(|left, right| (left.key(), left.line).cmp(&(right.key(), right.line)));
         // Only a payment with an id of the ledger must be unique.
         let duplicates = rows.windows(2).filter(|pair| pair[0].key() == pair[1].key()).map(|pair| &pair[1]);
-        let duplicates = duplicates
-            .filter(|row| row.parts[0] >= 0 && id_column == ID_COLUMNS[0] && log_position(&row.id).is_some());
+        let duplicates = duplicates.filter(|row| {
+            row.parts[0] >= 0 && table.header().has(SETTLEMENT_COLUMN) && log_position(&row.id).is_some()
+        });
         match duplicates.min_by_key(|row| row.line) {
-            Some(TheirRow { id, line, .. }) => Err(tr!("line {}: {id} appears twice", line, id)),
+            Some(TheirRow { id, line, .. }) => {
+                Err(table.read_error(tr!("line {}: {id} appears twice", line, id)))
+            }
             None => Ok(TheirRows(rows)),
         }
     }
@@ -436,7 +413,7 @@ const MIN_PLATFORM_ID_LENGTH: usize = 8;
 fn is_id(column: &str, text: &str) -> bool {
     let letters =
         |text: &str| text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_./:".contains(&byte));
-    let min_length = if column == ID_COLUMNS[0] { MIN_PLATFORM_ID_LENGTH } else { 1 };
+    let min_length = if column == SETTLEMENT_COLUMN { MIN_PLATFORM_ID_LENGTH } else { 1 };
     log_position(text).is_some() || text.len() >= min_length && letters(text) && parse_day(text).is_none()
 }
 

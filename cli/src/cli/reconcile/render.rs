@@ -240,7 +240,9 @@ mod tests {
     fn a_day_is_printed_with_its_differences() {
         let file = "setl_id,acct_pay,acct_mulaid_pay,psn_cash_pay,psn_part_amt\n\
                     10-0,0,98.6,0,98.60\n11-0,0,5,0,5\n12-0,0,-8.60,0,-8.60\n99-0,1,2,3,6";
-        let theirs = TheirRows::from_reader(file.as_bytes(), usize::MAX, false).expect("rows");
+        let theirs =
+            crate::golden::with_file(file.as_bytes(), |path| TheirRows::read(path, usize::MAX, false))
+                .expect("rows");
         let mut comparison = theirs.compare(10);
         for (id, refund, aid) in
             [("10-0", false, 9_860), ("11-0", false, 500), ("12-0", true, -861), ("13-0", false, 77)]

@@ -28,11 +28,14 @@ async fn institutions_are_loaded_by_their_districts_and_kept_current() {
     let henan = secured.cluster.acting_as(Caller::province("41"));
     let kind = v1::InstitutionKind::Hospital;
     secured.cluster.done(henan.register_institution("H41010000001", kind, "410100", true)).await;
-    let rows = "H32050800001,甲,320508,正常\nP32010000002,乙,320100,终止\nH32060200003,丙,320602,正常\n\
-        H41010000004,丁,320500,正常\nH32050800001,戊,320508,暂停\nH3205,己,320500,正常\n";
+    let rows = "H32050800001,三合计划生育服务站,320508,正常\nP32010000002,乙,320100,终止\nH32060200003,丙,320602,正常\n\
+        H41010000004,丁,320500,正常\nH32050800005,戊,320508,暂停\nH32050800005,戊,320508,正常\nH3205,己,320500,正常\n";
     let report = secured.load_institutions("1.csv", &[HEADINGS, rows].concat(), 3).await;
-    assert_eq!(counts(&report), [2, 0, 4]);
-    check_reasons(&report, &["nor its city", "not one of province 32", "twice in the file", "eleven digits"]);
+    assert_eq!(counts(&report), [2, 0, 5]);
+    check_reasons(
+        &report,
+        &["nor its city", "not one of province 32", "contradict", "contradict", "eleven digits"],
+    );
     let first = json!([["H32050800001", "320500", true], ["P32010000002", "320100", false]]);
     assert_eq!(secured.institutions().await, first);
 
@@ -64,6 +67,18 @@ async fn a_list_of_many_pages_has_each_institution_once() {
         listed.as_array().expect("a list").iter().filter_map(|row| row[0].as_str()).collect();
     listed.sort_unstable();
     assert_eq!(listed, codes);
+
+    // A wrong column stops nobody, and neither does a void row beside a valid one.
+    let stops = |count| {
+        codes[..count]
+            .iter()
+            .fold("institution,area,status\n".to_owned(), |table, code| table + code + ",320500,0\n")
+    };
+    secured.load("32", "institutions", "stops.csv", stops(11), &[]).await.failed(8, "--max-ended 11");
+    let history = "institution,area,vali_flag\nP32050000000,320500,0\nP32050000000,320500,1\n";
+    assert_eq!(counts(&secured.load_institutions("history.csv", history, 0).await), [0, 1, 0]);
+    let confirmed = secured.load("32", "institutions", "stops.csv", stops(11), &["--max-ended", "11"]).await;
+    assert_eq!(counts(&confirmed.json(0)), [11, 0, 0]);
     secured.cluster.node.shutdown().await;
 }
 
@@ -75,11 +90,11 @@ async fn an_institution_that_has_ended_is_stopped_whatever_was_loaded_before_or_
     secured.load_institutions("1.csv", open, 0).await;
     assert_eq!(counts(&secured.load_institutions("2.csv", moved_and_ended, 0).await), [1, 0, 0]);
 
-    let yesterday = SystemTime::now() - Duration::from_hours(24);
     let path = secured.path("1.csv");
-    File::open(&path).and_then(|file| file.set_modified(yesterday)).expect("a file");
-    let report = secured.run("32", &["load", "institutions", &path, "-o", "json"]).await.json(3);
-    check_reasons(&report, &["hours old"]);
+    File::open(&path)
+        .and_then(|file| file.set_modified(SystemTime::now() - Duration::from_hours(3)))
+        .expect("a file");
+    secured.run("32", &["load", "institutions", &path]).await.failed(8, "is older than your last export");
     assert_eq!(secured.institutions().await, json!([["P32010000002", "320100", false]]));
 
     secured.load_institutions("copy.csv", open, 0).await;

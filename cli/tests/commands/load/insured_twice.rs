@@ -28,7 +28,7 @@ async fn full_exports_with_persons_who_are_insured_twice_need_nobody() {
     for (job, status) in [("1", "Normal"), ("停保", "Stopped"), ("欠费", "Arrears"), ("正常", "Normal")]
     {
         let at_work: String = (1..=230).map(|number| format!("TEST-{number},310,320500,{job},,\n")).collect();
-        secured.update("32", &(at_home("32") + &at_work), &[]).await.done("");
+        secured.update("32", &(at_home("32") + &at_work), &["--max-ended", "230"]).await.done("");
         // A file of changes may have the lower row alone.
         for province in ["32", "41"] {
             assert_eq!(secured.update(province, &at_home(province), &[]).await.json(0)["changes"], json!({}));

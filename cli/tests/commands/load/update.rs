@@ -4,6 +4,7 @@ use super::{check_reasons, id};
 use crate::export::hanging_proxy;
 use crate::family::yuan;
 use crate::program::{CommandOutput, HANG_TIMEOUT, Secured, spawn, start_single_node, text};
+use crate::single_node::keep_in_ledger;
 use client::{Caller, Insurance, InsuranceStatus, Kinship, v1};
 use serde_json::{Value, json};
 use std::fs;
@@ -217,6 +218,7 @@ async fn an_update_that_was_killed_is_finished_by_the_same_command() {
     for area in ["320100", "320500"] {
         cluster.done(cluster.national().register_area(area)).await;
     }
+    keep_in_ledger(&cluster.client, &["32"]).await;
     let person = |number: u64| uuid::Uuid::from_u64_pair(1, number);
     let file = dir.path().join("export.csv");
     let export = |cells: &str| {
@@ -269,13 +271,14 @@ async fn a_platforms_daily_changes_need_nobody_unless_a_row_is_ambiguous() {
         check_reasons(&load(table).await.json(3), &vec![cause; table.lines().count() - 1]);
     }
     assert_eq!(secured.facts("TEST-1").await, "310 320500 Normal");
-    load("certno,统筹区,统筹区编码\nTEST-1,1,2\n").await.failed(2, "统筹区编码");
+    load("certno,统筹区代码,统筹区编码\nTEST-1,1,2\n").await.failed(2, "统筹区编码");
 
     // The limit is 1 % of the province's 1,199 persons, however few the file has.
     let ends = |last| {
         (11..=last).fold("姓名,certno,status\n".to_owned(), |table, n| format!("{table}甲,TEST-{n},4\n"))
     };
     load(&ends(22)).await.failed(8, "the limit is 11");
+    load(&ends(200).replace(",4\n", ",2\n")).await.failed(8, "190 persons would be stopped");
     assert_eq!(load(&ends(21)).await.json(0)["changes"], json!({ "terminated": 11 }));
     secured.cluster.node.shutdown().await;
 }

@@ -128,6 +128,11 @@ impl Change {
         }
     }
 
+    /// True if these changes take the aid from a person whose insurance goes on as it is.
+    pub(super) fn stop_aid(changes: &[Change]) -> bool {
+        matches!(changes.first(), Some(Change::SetStatus(status)) if *status != Status::Normal)
+    }
+
     /// The former id, or the new insurance, area or day, if its kind does not say everything.
     pub fn value(&self) -> Option<String> {
         match self {

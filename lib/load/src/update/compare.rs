@@ -1,6 +1,6 @@
 //! The comparison of a file with the ledger: its rows are sorted by person, and many persons are looked up at a time.
 
-use super::change::ChangedPerson;
+use super::change::{Change, ChangedPerson};
 use super::conflicts::Conflict;
 use super::former::{Claims, Former};
 use super::look_up::{Finding, LookUp, PersonLine, Round};
@@ -8,7 +8,7 @@ use super::plan::{Plan, Planner, insured_elsewhere};
 use super::row::{Columns, Facts};
 use super::{RejectedLine, Update, UpdatePlan, UpdateTally};
 use crate::agency::{Agency, MAX_PERSONS_PER_SEARCH, Presence, optional, run_concurrently};
-use crate::book::cells::PERSON;
+use crate::kinds::PERSON;
 use crate::sorter::{ExternalSorter, SortedRows};
 use futures::{StreamExt, TryStreamExt, stream};
 use ledger::level;
@@ -21,14 +21,15 @@ use uuid::Uuid;
 const MAX_CONCURRENT_LOOKUPS: usize = 128;
 
 pub(super) async fn compare(update: &Update<'_>) -> Result<UpdatePlan, CliError> {
-    let Update { book, checked, agency, observer, .. } = *update;
+    let Update { table, agency, observer, .. } = *update;
     let mut plan = UpdatePlan {
         tally: UpdateTally::default(),
         ended: 0,
+        stopped: 0,
         added: 0,
-        changed: ExternalSorter::beside(&book.path),
-        rejected: ExternalSorter::beside(&book.path),
-        conflicts: ExternalSorter::beside(&book.path),
+        changed: ExternalSorter::beside(&table.path),
+        rejected: ExternalSorter::beside(&table.path),
+        conflicts: ExternalSorter::beside(&table.path),
         waiting: Vec::new(),
     };
     let claims = &Claims::default();
@@ -36,7 +37,7 @@ pub(super) async fn compare(update: &Update<'_>) -> Result<UpdatePlan, CliError>
     let pools = pools(agency, areas).await?;
     let is_of_other_cities = !pools.is_empty()
         && !pools.iter().any(|(area, pool)| agency.scope.contains(area) || agency.scope.contains(pool));
-    let columns = Columns::of(&book.rows()?);
+    let columns = Columns::of(table.header());
     let planner = &Planner {
         scope: &agency.scope,
         columns,
@@ -46,9 +47,9 @@ pub(super) async fn compare(update: &Update<'_>) -> Result<UpdatePlan, CliError>
         today: wire::format_day(agency.clock.today()),
     };
 
-    let mut pass = observer.begin_pass(tr!("comparing with the ledger"), Some(checked.count));
+    let mut pass = observer.begin_pass(tr!("comparing with the ledger"), Some(table.count()));
     for round in [Round::FileIds, Round::CurrentIds] {
-        let mut sorted = std::mem::replace(&mut lines, ExternalSorter::beside(&book.path)).into_sorted()?;
+        let mut sorted = std::mem::replace(&mut lines, ExternalSorter::beside(&table.path)).into_sorted()?;
         let persons = stream::iter(std::iter::from_fn(|| next_person(&mut sorted).transpose()));
         let searched = persons.chunks(MAX_PERSONS_PER_SEARCH).then(|persons| async move {
             let persons = persons.into_iter().collect::<Result<Vec<_>, _>>()?;
@@ -88,7 +89,7 @@ pub(super) async fn compare(update: &Update<'_>) -> Result<UpdatePlan, CliError>
     if is_of_other_cities && plan.tally.left_out + plan.tally.passed_over == plan.tally.rows() {
         let message = tr!(
             "{place} has only persons of other areas than {area}; nothing was sent",
-            book.path.display(),
+            table.path.display(),
             agency.scope.code
         );
         return Err(
@@ -123,16 +124,16 @@ fn sort_by_person(
     plan: &mut UpdatePlan,
     claims: &Claims,
 ) -> Result<(ExternalSorter<PersonLine>, BTreeSet<String>), CliError> {
-    let mut lines = ExternalSorter::beside(&update.book.path);
+    let mut lines = ExternalSorter::beside(&update.table.path);
     let mut areas = BTreeSet::new();
-    let mut rows = update.book.rows()?;
-    let mut pass = update.observer.begin_pass(tr!("sorting"), Some(update.checked.count));
+    let mut rows = update.table.rows()?;
+    let mut pass = update.observer.begin_pass(tr!("sorting"), Some(update.table.count()));
     let mut count = 0;
     while rows.advance()? {
         count += 1;
         pass.set(count);
         let line = rows.line();
-        let Some(facts) = Facts::read(&rows).transpose() else {
+        let Some(facts) = rows.parse(Facts::read).map(Option::flatten).transpose() else {
             plan.tally.passed_over += 1;
             continue;
         };
@@ -169,7 +170,6 @@ fn sort_by_person(
             }
         }
     }
-    update.book.check_unchanged()?;
     Ok((lines, areas))
 }
 
@@ -217,6 +217,7 @@ impl UpdatePlan {
                     return Ok(());
                 }
                 self.tally.changed += 1;
+                self.stopped += u64::from(Change::stop_aid(&changes));
                 self.tally.count_changes(&changes);
                 let other_lines = rows.iter().map(|row| row.line).filter(|other| *other != line).collect();
                 self.changed.add(ChangedPerson { line, other_lines, person: rows[0].person, changes })?;

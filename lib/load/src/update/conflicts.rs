@@ -4,9 +4,10 @@
 use super::change::{Change, ChangeKind};
 use super::row::Facts;
 use crate::agency::{describe_refusal, optional};
-use crate::book::cells::{PERSON, YES_OR_NO};
-use crate::book::{Book, BookRows, exported};
+use crate::kinds::PERSON;
 use crate::sorter::ExternalSorter;
+use crate::table::rejects::format_time;
+use crate::table::{Rows, Table};
 use client::{Caller, Client, Insurance, InsuranceStatus as Status, Outcome, Prepared, v1};
 use files::{PartialFile, with_suffix, write_error};
 use prost_types::Timestamp;
@@ -17,9 +18,8 @@ use std::path::PathBuf;
 use std::time::SystemTime;
 use uuid::Uuid;
 
-pub const LAYOUTS: &[&[&str]] = &[&["person", "insurance", "area", "status", "accept"]];
 const HEADINGS: [&str; 8] =
-    ["person", "insurance", "area", "status", "retired", "died_on", "accept", exported::COLUMN];
+    ["person", "insurance", "area", "status", "retired", "died_on", "accept", "exported_at"];
 
 /// A row that contradicts another agency. Deaths come first, because the card goes on paying.
 #[derive(PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
@@ -44,22 +44,18 @@ fn cells(insurance: Insurance, area: &str, status: Status) -> [String; 3] {
 }
 
 /// Writes the file beside the export, if there are conflicts. An earlier one may have decisions, and is never replaced.
-pub(super) fn write(
-    book: &Book,
-    exported_at: Option<SystemTime>,
-    conflicts: ExternalSorter<Conflict>,
-) -> Result<Option<PathBuf>, CliError> {
+pub(super) fn write(table: &Table, conflicts: ExternalSorter<Conflict>) -> Result<Option<PathBuf>, CliError> {
     let mut conflicts = conflicts.into_sorted()?.peekable();
     if conflicts.peek().is_none() {
         return Ok(None);
     }
-    let first = book.path.with_extension("conflicts.csv");
+    let first = table.path.with_extension("conflicts.csv");
     let temporary = with_suffix(&first, ".part");
     let unwritten = |error| write_error(&temporary, &error);
     let mut file = PartialFile::create(temporary.clone())?;
     let mut csv = PlainCsvWriter::new(file.writer());
     csv.write_row(&HEADINGS).map_err(unwritten)?;
-    let exported_at = exported_at.map(exported::format).unwrap_or_default();
+    let exported_at = format_time(table.exported_at());
     for conflict in conflicts {
         let Conflict { person, facts, .. } = conflict?;
         let [kind, area, status] = cells(facts.insurance, &facts.area.unwrap_or_default(), facts.status);
@@ -78,7 +74,7 @@ pub(super) fn write(
         .map_err(unwritten)?;
     }
     csv.finish().map_err(unwritten)?;
-    let later = (2..=u32::MAX).map(|number| book.path.with_extension(format!("conflicts-{number}.csv")));
+    let later = (2..=u32::MAX).map(|number| table.path.with_extension(format!("conflicts-{number}.csv")));
     file.persist_as_any([first].into_iter().chain(later))
 }
 
@@ -120,10 +116,10 @@ struct Claim {
 }
 
 impl Claim {
-    fn read(rows: &BookRows) -> Result<Claim, String> {
+    fn read(rows: &Rows) -> Result<Claim, String> {
         Ok(Claim {
             line: rows.line(),
-            is_accepted: rows.word("accept", || tr!("yes or no"), YES_OR_NO)?,
+            is_accepted: rows.flag("accept")?,
             person: rows.person(PERSON)?,
             facts: Facts::read(rows)?.unwrap_or_default(),
             exported_at: rows.exported_at()?,
@@ -140,24 +136,22 @@ impl Claim {
 
 impl Arbiter {
     /// Sends nothing unless all rows can be read, and no person is accepted twice.
-    pub async fn load(&self, book: &Book, mut show: impl FnMut(Review)) -> Result<(), CliError> {
+    pub async fn load(&self, table: &Table, mut show: impl FnMut(Review)) -> Result<(), CliError> {
         // Another certificate would find nobody, instead of being refused.
         self.client.forecast(&self.prepare(Uuid::max(), &Change::RegisterDeath)).await?;
 
-        let mut rows = book.rows()?;
         let mut claims = Vec::new();
         let mut accepted = std::collections::HashMap::new();
-        while rows.advance()? {
-            let line = rows.line();
-            let unreadable = |cause: String| book.read_error(tr!("line {line}: {cause}", line, cause));
-            let claim = Claim::read(&rows).map_err(unreadable)?;
+        table.for_each(|rows| {
+            let claim = Claim::read(rows)?;
             if claim.is_accepted
-                && let Some(first) = accepted.insert(claim.person, line)
+                && let Some(first) = accepted.insert(claim.person, claim.line)
             {
-                return Err(unreadable(tr!("line {} accepts the same person", first)));
+                return Err(tr!("lines {first} and {second} accept the same person", first, claim.line));
             }
             claims.push(claim);
-        }
+            Ok(())
+        })?;
 
         for claim in claims {
             let record = optional(self.client.person(claim.person).await)?;

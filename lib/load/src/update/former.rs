@@ -2,17 +2,16 @@
 //! where a slip can move no money and join no two persons. The desk decides the other cases.
 
 use crate::agency::{Agency, Presence};
-use crate::book::BookRows;
-use crate::book::cells::PersonColumns;
+use crate::kinds::FORMER;
+use crate::table::Rows;
 use client::v1;
-use identity::DocumentFault;
+use identity::{DocumentFault, OddNumbers};
 use runtime::CliError;
 use serde::{Deserialize, Serialize};
 use std::cell::RefCell;
 use std::collections::HashMap;
 use uuid::{Bytes, Uuid};
 
-const COLUMNS: PersonColumns = PersonColumns { id: "", kind: "former_cert_type", number: "former_certno" };
 /// The length of the number of an identity card.
 const CARD_DIGITS: usize = 18;
 
@@ -25,16 +24,16 @@ pub(super) struct Former {
 
 impl Former {
     /// Reads the current row. None if it names no other document than the person's.
-    pub fn read(rows: &BookRows, person: Uuid) -> Result<Option<Former>, String> {
-        let Some((id, document)) =
-            super::row::if_filled(rows, COLUMNS.number, |_| rows.unchecked_document(COLUMNS))?
+    pub fn read(rows: &Rows, person: Uuid) -> Result<Option<Former>, String> {
+        let Some(document) = rows.if_filled(FORMER.number, |_| rows.document(FORMER, OddNumbers::Admit))?
         else {
             return Ok(None);
         };
+        let id = rows.id_of(&document)?;
         let is_no_card = document.oddity().is_some_and(|fault| fault != DocumentFault::CheckDigit);
-        if is_no_card && rows.text(COLUMNS.kind).is_empty() {
+        if is_no_card && rows.text(FORMER.kind).is_empty() {
             return Err(rows.cell_error(
-                COLUMNS.number,
+                FORMER.number,
                 &tr!("it is no identity number: give its type in former_cert_type"),
             ));
         }

@@ -1,63 +1,45 @@
 //! A row of an export. A missing column or an empty cell says nothing.
 
 use super::by_number;
-use crate::bindings::parse_day;
-use crate::book::BookRows;
-use crate::book::cells::{PERSON, YES_OR_NO};
-use crate::persons::{INSURANCES, STATUSES, area_column, is_retired, is_void, parse_area};
+use crate::kinds::{self, AREAS, PERSON, SUPPLEMENTARY_INSURANCES, TERMINATED, TableKind};
 use crate::row::ReadRow;
+use crate::table::Rows;
 use client::{Insurance, InsuranceStatus as Status};
 use serde::{Deserialize, Serialize};
-use uuid::Uuid;
+use spreadsheet::text::parse_exported_day;
+use spreadsheet::{TableReader, is_remark_heading};
+
+const INSURANCES: &[(Insurance, &[&str])] = &[
+    (
+        Insurance::Employee,
+        &["310", "employee", "职工", "职工医保", "职工基本医疗保险", "城镇职工基本医疗保险"],
+    ),
+    (
+        Insurance::Resident,
+        &["390", "resident", "居民", "居民医保", "城乡居民", "城乡居民医保", "城乡居民基本医疗保险"],
+    ),
+];
+const STATUSES: &[(Status, &[&str])] = &[
+    (Status::Normal, &["1", "normal", "正常", "正常参保", "参保", "参保缴费"]),
+    (Status::Stopped, &["2", "stopped", "停保", "暂停", "暂停参保", "暂停缴费", "中断"]),
+    (Status::Arrears, &["arrears", "欠费"]),
+    (Status::Frozen, &["frozen", "冻结"]),
+    (Status::Terminated, TERMINATED),
+    (Status::Deceased, &["deceased", "死亡"]),
+];
 
 /// The platform's type of the document under which newborns are insured.
 const BIRTH_CERTIFICATE: &str = "990201";
-/// The texts by which databases export an empty cell.
-const EMPTY_CELLS: &[&str] = &["", "null", "(null)", "\\N"];
 /// The days that databases have in place of none.
 const PLACEHOLDER_DAYS: &[&str] =
     &["00000000", "00010101", "19000101", "19700101", "20991231", "29991231", "99991231"];
-/// The platform's codes and names of insurances that people have beside the basic one.
-const SUPPLEMENTARY_INSURANCES: &[&str] = &[
-    "320",
-    "330",
-    "340",
-    "350",
-    "360",
-    "370",
-    "392",
-    "399",
-    "410",
-    "510",
-    "公务员医疗补助",
-    "大额医疗费用补助",
-    "离休人员医疗保障",
-    "企业补充医疗保险",
-    "城乡居民大病医疗保险",
-    "长期照护保险",
-    "长期护理保险",
-    "生育保险",
-];
-
 /// The two insurances that the resident insurance has replaced.
 const FORMER_INSURANCES: &[&str] = &["380", "391", "新型农村合作医疗", "城镇居民基本医疗保险"];
 /// The status of a record whose insurance has never begun.
 const NOT_INSURED: &[&str] = &["0", "未参保"];
 /// The headings of columns that are not read, and say nothing about an insurance.
-const DESCRIPTIVE_HEADINGS: &[&str] = &[
-    "序号",
-    "姓名",
-    "人员姓名",
-    "name",
-    "psn_name",
-    "性别",
-    "gend",
-    "民族",
-    "naty",
-    "出生日期",
-    "brdy",
-    "备注",
-];
+const DESCRIPTIVE_HEADINGS: &[&str] =
+    &["序号", "name", "性别", "gend", "民族", "naty", "出生日期", "brdy", "人员编号", "个人编号", "psn_no"];
 
 /// What the headings of a file say about a row that lacks its insurance or its area.
 #[derive(Default)]
@@ -68,10 +50,17 @@ pub(super) struct Columns {
 }
 
 impl Columns {
-    pub fn of(rows: &BookRows) -> Columns {
-        let mut unread = rows.unknown_headings();
-        unread.retain(|heading| !DESCRIPTIVE_HEADINGS.contains(&heading.to_lowercase().as_str()));
-        Columns { has_insurance: rows.has("insurance"), has_area: rows.has(area_column(rows)), unread }
+    pub fn of(header: &TableReader) -> Columns {
+        let is_descriptive = |heading: &&str| {
+            is_remark_heading(heading) || DESCRIPTIVE_HEADINGS.contains(&heading.to_lowercase().as_str())
+        };
+        let unread = header
+            .unread_headings()
+            .into_iter()
+            .filter(|heading| !is_descriptive(heading))
+            .map(str::to_owned)
+            .collect();
+        Columns { has_insurance: header.has("insurance"), has_area: header.first_of(AREAS).is_some(), unread }
     }
 
     /// Fails if a column that is not read may have what the row lacks.
@@ -100,7 +89,7 @@ impl Columns {
 
 /// The statements of a row about a basic insurance. `Unspecified` and `None` say nothing.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
-pub(super) struct Facts {
+pub(crate) struct Facts {
     #[serde(with = "by_number")]
     pub insurance: Insurance,
     pub area: Option<String>,
@@ -112,10 +101,7 @@ pub(super) struct Facts {
 
 impl Facts {
     /// Reads the current row. None if it is about no insurance that the ledger could have.
-    pub fn read(rows: &BookRows) -> Result<Option<Facts>, String> {
-        if is_void(rows)? {
-            return Ok(None);
-        }
+    pub fn read(rows: &Rows) -> Result<Option<Facts>, String> {
         if is_passed_over(rows) {
             // A death is the person's, whichever insurance has noted it.
             let died_on = read_death_day(rows)?;
@@ -123,20 +109,17 @@ impl Facts {
                 died_on.is_some() || rows.word("status", String::new, STATUSES) == Ok(Status::Deceased);
             return Ok(has_died.then(|| Facts { status: Status::Deceased, died_on, ..Facts::default() }));
         }
-        let insurance = if_filled(rows, "insurance", |name| {
+        let insurance = rows.if_filled("insurance", |name| {
             rows.word(name, || tr!("310 for employees, or 390 for residents"), INSURANCES)
         })?;
-        let area = if_filled(rows, area_column(rows), |name| {
-            rows.value(name, || tr!("the six digits of a pooling area, such as 320500"), parse_area)
-        })?;
-        let status = if_filled(rows, "status", |name| {
+        let area = rows.if_filled(rows.first_of(AREAS).unwrap_or("area"), |name| read_area(rows, name))?;
+        let status = rows.if_filled("status", |name| {
             rows.word(name, || tr!("normal, stopped, arrears, frozen, terminated or deceased"), STATUSES)
         })?;
-        let retired =
-            match if_filled(rows, "retired", |name| rows.word(name, || tr!("yes or no"), YES_OR_NO))? {
-                None => if_filled(rows, "psn_type", |name| Ok(is_retired(&rows.text(name))))?,
-                retired => retired,
-            };
+        let retired = match rows.if_filled("retired", |name| rows.flag(name))? {
+            None => rows.if_filled("psn_type", |name| Ok(is_retired(&rows.text(name))))?,
+            retired => retired,
+        };
 
         // The platform has no status for a death. It stops or terminates the insurance, and notes the day.
         let died_on = read_death_day(rows)?;
@@ -155,33 +138,19 @@ impl Facts {
     }
 }
 
-fn read_death_day(rows: &BookRows) -> Result<Option<String>, String> {
+fn read_death_day(rows: &Rows) -> Result<Option<String>, String> {
     let expected = || tr!("a day with the year first, such as 2025-03-01");
-    Ok(if_filled(rows, "died_on", |name| rows.value(name, expected, parse_death_day))?.flatten())
+    Ok(rows.if_filled("died_on", |name| rows.read(name, expected, parse_death_day))?.flatten())
 }
 
 /// True for a supplementary insurance, one that has never begun, and an abolished one that has ended.
-fn is_passed_over(rows: &BookRows) -> bool {
+fn is_passed_over(rows: &Rows) -> bool {
     let insurance = rows.text("insurance");
     let has_ended =
         || matches!(rows.word("status", String::new, STATUSES), Ok(Status::Stopped | Status::Terminated));
-    SUPPLEMENTARY_INSURANCES.contains(&insurance.as_str())
-        || NOT_INSURED.contains(&rows.text("status").as_str())
-        || FORMER_INSURANCES.contains(&insurance.as_str()) && has_ended()
-}
-
-/// Parses a cell, unless it is empty.
-pub(super) fn if_filled<T>(
-    rows: &BookRows,
-    name: &str,
-    parse: impl FnOnce(&str) -> Result<T, String>,
-) -> Result<Option<T>, String> {
-    let text = rows.text(name);
-    if EMPTY_CELLS.iter().any(|empty| empty.eq_ignore_ascii_case(&text)) {
-        Ok(None)
-    } else {
-        parse(name).map(Some)
-    }
+    SUPPLEMENTARY_INSURANCES.contains(&&*insurance)
+        || NOT_INSURED.contains(&&*rows.text("status"))
+        || FORMER_INSURANCES.contains(&&*insurance) && has_ended()
 }
 
 /// Parses a day, which is none if the cell has a placeholder.
@@ -192,44 +161,34 @@ fn parse_death_day(cell: &str) -> Option<Option<String>> {
     if PLACEHOLDER_DAYS.iter().any(|day| digits.starts_with(day)) {
         Some(None)
     } else {
-        parse_day(cell).map(Some)
+        parse_exported_day(cell).map(Some)
     }
 }
 
-/// A row of an export, for the first pass over the file.
-pub struct ExportRow {
-    person: Uuid,
+/// The code of an area, from the code or the name in a cell.
+pub(crate) fn read_area(rows: &Rows, name: &str) -> Result<String, String> {
+    let parse = |text: &str| match wire::area_from_proto("", text) {
+        Ok(_) => Some(text.to_owned()),
+        Err(_) => provinces::areas()
+            .find(|(_, name)| *name == text.trim_end_matches('市'))
+            .map(|(code, _)| code.to_owned()),
+    };
+    rows.read(name, || tr!("the six digits of a pooling area, such as 320500"), parse)
 }
+
+/// True for the categories of retired persons: the codes 12xx, and their names.
+fn is_retired(category: &str) -> bool {
+    category.starts_with("12") || category.contains("退休") && !category.contains("未退休")
+}
+
+/// A row of an export that is only checked.
+pub struct ExportRow;
 
 impl ReadRow for ExportRow {
-    const LAYOUTS: &[&[&str]] = &[
-        &["certno", "status"],
-        &["person", "status"],
-        &["certno", "area"],
-        &["person", "area"],
-        &["certno", "poolarea_no"],
-        &["person", "poolarea_no"],
-        &["certno", "insuplc_admdvs"],
-        &["person", "insuplc_admdvs"],
-        &["certno", "insurance"],
-        &["person", "insurance"],
-        &["certno", "retired"],
-        &["person", "retired"],
-        &["certno", "psn_type"],
-        &["person", "psn_type"],
-        &["certno", "died_on"],
-        &["person", "died_on"],
-    ];
-    const AMOUNT_COLUMNS: &[&str] = &[];
-    const MAY_BE_EMPTY: bool = true;
+    const KIND: &TableKind = &kinds::EXPORT;
 
-    fn read(rows: &BookRows) -> Result<ExportRow, String> {
-        let person = rows.person(PERSON)?;
-        Facts::read(rows)?;
-        Ok(ExportRow { person })
-    }
-
-    fn key(&self) -> u128 {
-        self.person.as_u128()
+    fn read(rows: &Rows) -> Result<ExportRow, String> {
+        rows.person(PERSON)?;
+        Facts::read(rows).map(|_| ExportRow)
     }
 }

@@ -3,7 +3,7 @@
 use super::change::Change;
 use super::plan::Plan;
 use super::row::Facts;
-use crate::book::Book;
+use crate::table::Table;
 use client::{Insurance, InsuranceStatus as Status};
 use ledger::Stamp;
 use ledger::rules::insurer::Present;
@@ -43,9 +43,9 @@ fn day(end: SystemTime) -> String {
     wire::format_day(Stamp(since_epoch.as_millis() as u64).day())
 }
 
-/// Lists the rows beside the book, in place of the list of an earlier run. Returns the path, if there are any.
-pub(super) fn write(book: &Book, mut rows: Vec<Waiting>) -> Result<Option<PathBuf>, CliError> {
-    let path = book.path.with_extension("waiting.csv");
+/// Lists the rows beside the table, in place of the list of an earlier run. Returns the path, if there are any.
+pub(super) fn write(table: &Table, mut rows: Vec<Waiting>) -> Result<Option<PathBuf>, CliError> {
+    let path = table.path.with_extension("waiting.csv");
     if rows.is_empty() && !path.exists() {
         return Ok(None);
     }

@@ -1,7 +1,23 @@
 use super::*;
+use crate::sheet::ColumnType::{Day, Id, Money, Words};
 use crate::sheet::column;
 
 use encoding_rs::GBK;
+
+pub(crate) const PAYMENTS: Kind<'_> = Kind {
+    columns: &[
+        Column::new("row", Id, &["行号"]),
+        Column::new("amount", Money, &["金额"]),
+        Column::new("name", Words, &["名称"]),
+        Column::new("day", Day, &["日期"]),
+    ],
+    key: &[&["row"]],
+    required: &[&["amount"]],
+};
+
+pub(crate) fn open(file: impl AsRef<[u8]>) -> Result<TableReader, String> {
+    TableReader::open(&Input::copy_of(file.as_ref())?, &PAYMENTS)
+}
 
 #[test]
 fn fuzz_csv() {
@@ -14,7 +30,7 @@ fn fuzz_csv() {
         column("", "words", ColumnType::Words, 8),
     ];
     let read = |bytes: &[u8]| {
-        let mut reader = TableReader::open(bytes, &[&["amount", "row"]])?;
+        let mut reader = open(bytes)?;
         while reader.next_cells(&columns)?.is_some() {}
         Ok(())
     };
@@ -34,10 +50,10 @@ fn fuzz_csv() {
 }
 
 fn rows(file: impl AsRef<[u8]>) -> Result<Vec<(String, i128)>, String> {
-    let mut reader = TableReader::open(file.as_ref(), &[&["row", "amount"]])?;
+    let mut reader = open(file)?;
     let mut rows = Vec::new();
-    while reader.advance_past_totals("row")? {
-        rows.push((reader.id("row")?, reader.fen("amount")?));
+    while reader.advance()? {
+        rows.push((reader.id("row")?.into_owned(), reader.fen("amount")?));
     }
     Ok(rows)
 }
@@ -45,14 +61,14 @@ fn rows(file: impl AsRef<[u8]>) -> Result<Vec<(String, i128)>, String> {
 #[test]
 fn columns_are_found_by_their_english_in_any_order() {
     let file = "\u{feff}金额 Amount,行号 row\r\n\r\n,\r\n\"1,234.5\",\"10-1-0\t\"\r\n7";
-    let mut reader = TableReader::open(file.as_bytes(), &[&["row", "amount"]]).expect("headings");
+    let mut reader = open(file).expect("headings");
     assert!(reader.has("row") && reader.has("amount") && !reader.has("use"));
     assert!(reader.advance().expect("a row"));
-    assert_eq!(reader.cell("row").as_deref(), Ok("10-1-0"));
+    assert_eq!(reader.cell("row"), Ok("10-1-0"));
     assert_eq!(reader.fen("amount"), Ok(123_450));
     assert_eq!(reader.line(), 4, "the line as an editor counts it");
     assert!(reader.advance().expect("a short row"));
-    assert_eq!(reader.cell("row").unwrap_err(), "line 5 ends before column \"row\"");
+    assert_eq!(reader.filled("row").unwrap_err(), "line 5, column \"行号 row\": the cell is empty");
     assert!(!reader.advance().expect("the end"));
 }
 
@@ -85,7 +101,7 @@ fn ids_lose_what_protected_them_and_totals_are_passed_over() {
 #[test]
 fn what_cannot_be_read_is_named_with_its_place() {
     let error = |file: &str| rows(file).expect_err(file);
-    let amount = "line 2, column \"amount\": \"98,60\" is not a valid amount such as 1,234.50";
+    let amount = "line 2, column \"amount\": write an amount in yuan, such as 1234.50";
     for (file, cause) in [
         ("row,amount\n1-0,\"98,60\"\n", amount),
         ("row,amount\n1-0,98,60\n", "line 2 has more cells than headings: is a comma in an amount?"),
@@ -94,8 +110,12 @@ fn what_cannot_be_read_is_named_with_its_place() {
             "row,amount,fee\n1-0,1,2\nrow,fee,amount\n2-0,3,4\n",
             "line 3 has other headings than the table above it: give each table its own file",
         ),
+        ("row,amount\n1-0\n", "line 2 ends before column \"amount\""),
         ("title\nrow,amonut\n1-0,1\n", "line 2 has no column amount"),
-        ("row,amount,Amount\n1-0,1,2\n", "there are two columns \"amount\""),
+        (
+            "row,amount,Amount\n1-0,1,2\n",
+            "there are two columns for the same thing: \"amount\" and \"Amount\"",
+        ),
         ("a,b\n1-0,1\n", "no line has the columns row, amount"),
     ] {
         assert_eq!(error(file), cause);
@@ -113,7 +133,7 @@ fn no_row_vanishes() {
     assert_eq!(rows(table), expected);
     assert_eq!(rows(table.replace('\n', "\r")), expected, "line ends of an old Mac");
     assert_eq!(rows(table.replace("2-0,", "row,amount,note\n2-0,")), expected, "headings on every page");
-    assert_eq!(rows("ｒｏｗ,row,amount\n,１－０,１．００\n,2—0,￥2\n"), expected, "full-width forms");
+    assert_eq!(rows("x,ｒｏｗ,amount\n,１－０,１．００\n,2—0,￥2\n"), expected, "full-width forms");
     assert_eq!(rows("row,amount\n1-0,1,\n2-0,2,\n"), expected, "a comma at the end of each row");
     let lost = "line 2 has a quotation mark without its end: the lines below it would be lost";
     let open = "row,amount,note\n1-0,1,\"x\n2-0,2,y\n3-0,3,z\n";
@@ -136,6 +156,8 @@ fn a_report_is_read_with_its_two_rows_of_headings_and_its_notes() {
         "行号,其中,\n,金额,笔数\n1-0,1,1\n行号,其中,\n,金额,笔数\n",
         "行号,金额,患者,\n,,姓名,科室\n1-0,1,甲,内科\n",
         "单位：万州区医院,\n行号,金额（元）\n1-0,1\n合　 计,1\n制表人：,张三,日期：,2026-10-03\n",
+        "行号,金额\n1-0,1\n某某市医疗保障局\n2026年10月3日\n已选择 1 行。\n",
+        "行号,金额,名称,备注\n1-0,1,三合计划生育服务站,\"共计,\n1,200元,单位：万元\"\n",
         "行号,金额,预算（万元）\n1-0,1,5\n注：1、超过5万元的另行审批\n2、退费为负数\n审核人（签字）：,\n",
     ] {
         assert_eq!(rows(report), expected, "{report}");

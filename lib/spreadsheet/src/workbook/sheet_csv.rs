@@ -1,7 +1,10 @@
 //! Writes the cells of a sheet as csv, whose lines are the rows of the sheet.
 
-use super::{MERGED_MARKER, damaged};
+use super::{MERGED_MARKER, damaged, too_large};
+use crate::reader::MAX_ROW_BYTES;
 use calamine::Dimensions;
+use std::io::{self, Write};
+use std::ops::Range;
 
 /// The number of columns that are read. A cell further to the right was filled by accident.
 const MAX_COLUMNS: u32 = 1_024;
@@ -18,33 +21,42 @@ pub(super) struct TextCell {
 /// Merged cells that reach into the current row, with the text of the first.
 type OpenMerge = (Dimensions, String);
 
-/// The csv of cells that come row by row. It ends with the first row that passes `enough_bytes`.
-pub(super) fn sheet_csv(
+/// Writes cells that come row by row. It ends with the first row that passes `enough_bytes`, and returns the bytes written.
+pub(super) fn write_csv(
     cells: impl Iterator<Item = Result<TextCell, String>>,
     mut merges: Vec<Dimensions>,
-    enough_bytes: usize,
-) -> Result<Vec<u8>, String> {
+    out: &mut impl Write,
+    enough_bytes: u64,
+) -> Result<u64, String> {
     let is_blank = |cell: &TextCell| cell.text.is_empty() || cell.column >= MAX_COLUMNS;
     let mut cells = cells.filter(|cell| !cell.as_ref().is_ok_and(is_blank)).peekable();
     merges.sort_unstable_by_key(|merge| std::cmp::Reverse(merge.start));
     let mut open_merges = Vec::new();
     let mut csv = String::new();
+    let mut bytes = 0;
     let mut next_row = 0;
-    while csv.len() <= enough_bytes
+    while bytes <= enough_bytes
         && let Some(first) = cells.next().transpose()?
     {
         let row = first.row;
         let mut texts = Vec::new();
+        let mut row_bytes = 0;
         let mut next = Some(first);
         while let Some(cell) = next {
+            row_bytes += cell.text.len() as u64;
+            if row_bytes > MAX_ROW_BYTES {
+                return Err(too_large());
+            }
             *cell_mut(&mut texts, cell.column) = cell.text;
             next = cells.next_if(|cell| !cell.as_ref().is_ok_and(|cell| cell.row != row)).transpose()?;
         }
-        apply_merges(&mut merges, &mut open_merges, row, &mut texts);
+        let row_below = cells.peek().and_then(|cell| cell.as_ref().ok()).map_or(u32::MAX, |cell| cell.row);
+        apply_merges(&mut merges, &mut open_merges, row..row_below, &mut texts);
 
         let empty_rows = row.checked_sub(next_row).filter(|_| row < MAX_ROWS).ok_or_else(damaged)?;
         next_row = row + 1;
-        csv += &"\n".repeat(empty_rows as usize);
+        csv.clear();
+        csv.extend(std::iter::repeat_n('\n', empty_rows as usize));
         for text in texts {
             csv.push('"');
             csv += &if text.contains('"') { text.replace('"', "\"\"") } else { text };
@@ -52,25 +64,43 @@ pub(super) fn sheet_csv(
         }
         csv.pop();
         csv.push('\n');
+        out.write_all(csv.as_bytes()).map_err(write_error)?;
+        bytes += csv.len() as u64;
     }
-    Ok(csv.into_bytes())
+    Ok(bytes)
+}
+
+pub(super) fn write_error(error: io::Error) -> String {
+    tr!(
+        "its rows cannot be written to a temporary file in {place}: {why}",
+        std::env::temp_dir().display(),
+        error
+    )
 }
 
 /// Repeats the text of merged cells in each of their rows, and clears the cells that they hide. `below` has the merged cells
-/// that have not begun, the last ones first.
-fn apply_merges(below: &mut Vec<Dimensions>, open: &mut Vec<OpenMerge>, row: u32, texts: &mut Vec<String>) {
-    while let Some(merge) = below.pop_if(|merge| merge.start.0 <= row) {
+/// that have not begun, the last ones first. `rows` reaches from the current row to the next one that is not empty.
+fn apply_merges(
+    below: &mut Vec<Dimensions>,
+    open: &mut Vec<OpenMerge>,
+    rows: Range<u32>,
+    texts: &mut Vec<String>,
+) {
+    while let Some(merge) = below.pop_if(|merge| merge.start.0 <= rows.start) {
         let (first_row, first_column) = merge.start;
-        let text = texts.get(first_column as usize).filter(|_| first_row == row);
-        open.push((merge, text.cloned().unwrap_or_default()));
+        let mut text =
+            texts.get(first_column as usize).filter(|_| first_row == rows.start).cloned().unwrap_or_default();
+        if !text.is_empty() && merge.end.0 >= rows.end {
+            text.push(MERGED_MARKER);
+        }
+        open.push((merge, text));
     }
-    open.retain(|(merge, _)| merge.end.0 >= row);
+    open.retain(|(merge, _)| merge.end.0 >= rows.start);
 
-    for (Dimensions { start: (first_row, first_column), end: (_, last_column) }, text) in open {
+    for (Dimensions { start: (_, first_column), end: (_, last_column) }, text) in open {
         texts.iter_mut().take(*last_column as usize + 1).skip(*first_column as usize).for_each(String::clear);
         if !text.is_empty() {
-            *cell_mut(texts, *first_column) =
-                if *first_row == row { text.clone() } else { format!("{text}{MERGED_MARKER}") };
+            cell_mut(texts, *first_column).clone_from(text);
         }
     }
 }

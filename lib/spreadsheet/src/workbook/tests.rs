@@ -1,7 +1,7 @@
 use super::*;
-use crate::TableReader;
+use crate::reader::tests::open;
 use rust_xlsxwriter::{ExcelDateTime, Format, Formula, Worksheet};
-use std::io::Write;
+use std::io::{self, Cursor};
 
 const HEADINGS: [&str; 3] = ["row", "name", "amount"];
 
@@ -21,9 +21,9 @@ fn sheet_with(
 }
 
 fn rows(file: &[u8]) -> Result<String, String> {
-    let mut reader = TableReader::open(file, &[&HEADINGS])?;
+    let mut reader = open(file)?;
     let mut rows = Vec::new();
-    while reader.advance_past_totals("row")? {
+    while reader.advance()? {
         rows.push(format!("{} {} {}", reader.id("row")?, reader.cell("name")?, reader.fen("amount")?));
     }
     Ok(rows.join(", "))
@@ -32,8 +32,8 @@ fn rows(file: &[u8]) -> Result<String, String> {
 const ROWS: &str = "1-0 甲 150, 2-0 乙 200";
 
 fn first_sheet_csv(file: &[u8]) -> Result<String, String> {
-    let csv = Workbook::open(file)?.sheet_csv(0)?;
-    Ok(String::from_utf8(csv).expect("a text").replace('"', ""))
+    let csv = Workbook::open(&Input::copy_of(file)?)?.expect("a workbook").sheet_csv(0)?;
+    Ok(io::read_to_string(csv).expect("a text").replace('"', ""))
 }
 
 /// A workbook as other programs write it, with this XML for its rows, its shared texts and its settings.
@@ -95,7 +95,7 @@ fn formats_say_what_a_number_is() {
     let large = Format::new().set_num_format("0.00\"万元\"");
     let error =
         rows(&sheet_with(|sheet| sheet.write_number_with_format(1, 2, 0.2, &large))).expect_err("no yuan");
-    assert!(error.starts_with("line 2, column \"amount\": \"0.2万\""), "{error}");
+    assert!(error.starts_with("line 2, column \"amount\": write an amount"), "{error}");
     let error = rows(&sheet_with(|sheet| sheet.set_name("明细（万元）"))).expect_err("no yuan");
     assert!(error.contains("are in 万元"), "{error}");
 }
@@ -127,7 +127,7 @@ fn a_formula_without_its_result_is_named() {
         sheet_with(|sheet| sheet.write_formula(row, column, Formula::new("=1+1").set_result(result)))
     };
     let error = rows(&sum(2, 2, "0")).expect_err("the spreadsheet shows 2");
-    assert!(error.starts_with("明细: the cell C3 has a formula without a result"), "{error}");
+    assert!(error.starts_with("line 3, column \"amount\": it has a formula without a result"), "{error}");
     assert_eq!(rows(&sum(2, 2, "2")).as_deref(), Ok(ROWS));
     let total = sheet_with(|sheet| sheet.write_string(3, 0, "合  计")?.write_formula(3, 2, "=SUM(C2:C3)"));
     assert_eq!(rows(&total).as_deref(), Ok(ROWS), "nobody needs the total");
@@ -136,7 +136,6 @@ fn a_formula_without_its_result_is_named() {
         first_sheet_csv(&handwritten_workbook(formulas, "", "<calcPr/>")),
         Ok(format!("{NUMBER_MARKER}0,{UNCALCULATED}\n"))
     );
-    assert_eq!(cell_name(6, 27), "AB7");
 }
 
 #[test]
@@ -184,7 +183,7 @@ fn merged_cells_repeat_a_text_but_no_amount() {
     assert_eq!(rows(&name).as_deref(), Ok("1-0 甲 150, 2-0 甲 200"));
     let error =
         rows(&sheet_with(|sheet| sheet.merge_range(1, 2, 2, 2, "3.50", &plain))).expect_err("once or twice");
-    assert!(error.starts_with("line 3, column \"amount\": the cell is merged"), "{error}");
+    assert!(error.starts_with("line 2, column \"amount\": several rows share"), "{error}");
     let two_rows = sheet_with(|sheet| {
         sheet.merge_range(0, 0, 1, 0, "row", &plain)?.merge_range(0, 1, 0, 2, "其中", &plain)?;
         sheet.write_row(1, 1, ["name", "amount"])
@@ -203,12 +202,12 @@ fn each_format_is_read_as_an_office_writes_it() {
     files.push(with_theme);
 
     for file in files {
-        let mut reader = TableReader::open(&file[..], &[&["row", "名称", "amount"]]).expect("headings");
+        let mut reader = open(file).expect("headings");
         let mut rows = Vec::new();
-        while reader.advance_past_totals("row").expect("a row") {
-            let day = reader.read(&reader.names()[3], "day", crate::text::parse_day).expect("a day");
+        while reader.advance().expect("a row") {
+            let day = reader.read("day", String::new, crate::text::parse_day).expect("a day");
             let (name, fen) =
-                (reader.cell("名称").expect("a name"), reader.fen("amount").expect("an amount"));
+                (reader.cell("name").expect("a name"), reader.fen("amount").expect("an amount"));
             rows.push(format!("{} {name} {fen} {day}", reader.id("row").expect("an id")));
         }
         assert_eq!(rows, ["1-0 状态 100860 2026-10-03", "2-0 死亡 -50 2026-10-04"]);
@@ -219,15 +218,43 @@ fn each_format_is_read_as_an_office_writes_it() {
 #[test]
 fn what_another_format_than_xlsx_does_not_show_is_refused() {
     for (names, cause) in [
-        (&["zeros.xls", "zeros.ods", "unit.xls", "unit.ods"][..], "it has a number format"),
+        (&["zeros.xls", "zeros.ods", "unit.xls", "unit.ods"][..], "has a number format"),
         (&["merged.ods"], "it has merged cells"),
-        (&["formula.xls"], "A: the cell C2 has a formula without a result"),
+        (&["formula.xls"], "line 2, column \"amount\": it has a formula without a result"),
         (&["full.xls"], "a sheet fills all 65536 rows"),
     ] {
         for name in names {
             let file = std::fs::read(format!("{}/samples/{name}", env!("CARGO_MANIFEST_DIR"))).expect(name);
             let error = rows(&file).expect_err(name);
-            assert!(error.starts_with(cause), "{name}: {error}");
+            assert!(error.contains(cause), "{name}: {error}");
         }
+    }
+}
+
+#[test]
+fn a_small_file_is_refused_before_it_expands() {
+    let ods = |rows: &str| {
+        let mut file = zip::ZipWriter::new(Cursor::new(Vec::new()));
+        file.start_file("content.xml", zip::write::SimpleFileOptions::default()).expect("a part");
+        write!(file, "<table:table>{rows}</table:table>").expect("written");
+        file.finish().expect("an archive").into_inner()
+    };
+    let row = |times: u32, cells: &str| {
+        format!(r#"<table:table-row table:number-rows-repeated="{times}">{cells}</table:table-row>"#)
+    };
+    let cell = |text: &str| {
+        format!(r#"<table:table-cell office:value-type="string"><text:p>{text}</text:p></table:table-cell>"#)
+    };
+    let gap = r#"<table:table-cell table:number-columns-repeated="90"/>"#;
+    let shared = |bytes| format!("<si><t>{}</t></si>", "x".repeat(bytes));
+    let copies = format!("<row>{}</row>", r#"<c t="s"><v>0</v></c>"#.repeat(1_000));
+    for (file, cause) in [
+        (ods(&(row(1_000_000, gap) + &row(1, &(gap.to_owned() + &cell("x"))))), "delete stray cells"),
+        (ods(&row(1_000_000, &cell(&"x".repeat(2_000)))), "too large"),
+        (handwritten_workbook(&copies, &shared(2 << 20), ""), "more than 1 MiB"),
+        (handwritten_workbook(&copies, &shared(30_000), ""), "too large"),
+    ] {
+        let error = rows(&file).expect_err(cause);
+        assert!(error.contains(cause), "{error}");
     }
 }

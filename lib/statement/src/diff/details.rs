@@ -9,7 +9,6 @@ use ledger::state::Use;
 use runtime::CliError;
 use spreadsheet::{TableReader, read_error};
 use std::cmp::Ordering;
-use std::fs::File;
 use std::path::Path;
 use std::{fmt, vec};
 
@@ -26,8 +25,8 @@ struct RowId {
 
 impl RowId {
     /// Reads the id of the current row.
-    fn read(reader: &TableReader<File>) -> Result<RowId, String> {
-        reader.read("row", &tr!("row such as 1311-0-2: keep the column as text"), RowId::parse)
+    fn read(reader: &TableReader) -> Result<RowId, String> {
+        reader.read("row", || tr!("a row such as 1311-0-2: keep the column as text"), RowId::parse)
     }
 
     /// Refuses a date such as `2026-10-01`, because a spreadsheet has probably made it from an id.
@@ -130,9 +129,9 @@ impl Scan {
         Ok(scan)
     }
 
-    fn read_rows(&mut self, mut reader: TableReader<File>) -> Result<(), String> {
+    fn read_rows(&mut self, mut reader: TableReader) -> Result<(), String> {
         let mut previous = None;
-        while reader.advance_past_totals("row")? {
+        while reader.advance()? {
             let id = RowId::read(&reader)?;
             match previous {
                 None => self.page.identity.read_from_row(&reader)?,
@@ -147,7 +146,7 @@ impl Scan {
 /// The rows of a file that must be compared, in the order of their ids.
 enum Rows {
     /// The rows are read from the file as they are needed.
-    Streamed { reader: Box<TableReader<File>>, between: Option<Owners> },
+    Streamed { reader: Box<TableReader>, between: Option<Owners> },
     /// The rows were sorted in memory, because the file is not in order.
     Sorted(vec::IntoIter<MovementRow>),
 }
@@ -186,20 +185,20 @@ impl Rows {
 
 /// Reads the next row that must be compared, and counts those that are skipped.
 fn next_row(
-    reader: &mut TableReader<File>,
+    reader: &mut TableReader,
     between: Option<Owners>,
     skipped: &mut u64,
 ) -> Result<Option<MovementRow>, String> {
-    while reader.advance_past_totals("row")? {
-        let payer = reader.read("payer", &expected_area(), parse_area)?;
-        let payee = reader.read("payee", &expected_area(), parse_area)?;
+    while reader.advance()? {
+        let payer = reader.read("payer", expected_area, parse_area)?;
+        let payee = reader.read("payee", expected_area, parse_area)?;
         if !concerns(between, Parties { payer, payee }) {
             *skipped += 1;
             continue;
         }
 
         let parse_use = |text: &str| words::parse(text, &Use::ALL, words::usage);
-        let usage = reader.read("use", &tr!("use such as 零售药店 pharmacy"), parse_use)?;
+        let usage = reader.read("use", || tr!("a use such as 零售药店 pharmacy"), parse_use)?;
         let id = RowId::read(reader)?;
         let fen = reader.fen("amount")?;
         return Ok(Some(MovementRow { id, payer, payee, usage, fen }));

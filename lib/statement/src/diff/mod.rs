@@ -8,13 +8,13 @@
 mod details;
 mod pairs;
 
+use crate::columns::{DETAILS, SUMMARY};
 use crate::data::{Owner, Parties};
 use files::io_error;
 use ledger::state::Use;
 use ledger::{Area, Province};
 use runtime::{CliError, Exit};
-use spreadsheet::naming::DEFAULT_NAMINGS;
-use spreadsheet::{TableReader, has_header, yuan};
+use spreadsheet::{Input, Kind, TableReader, has_header, yuan};
 use std::fs::{self, DirEntry, File};
 use std::path::{Path, PathBuf};
 
@@ -126,11 +126,18 @@ impl PageKind {
         }
     }
 
-    /// Columns by which the page is recognized.
-    fn columns(self) -> &'static [&'static str] {
+    fn kind(self) -> Kind<'static> {
         match self {
-            PageKind::Summary => &["our area", "their area", "payable", "receivable"],
-            PageKind::Details => &["row", "payer", "payee", "use", "amount"],
+            PageKind::Summary => Kind {
+                columns: SUMMARY,
+                key: &[&["our area"]],
+                required: &[&["their area"], &["payable"], &["receivable"]],
+            },
+            PageKind::Details => Kind {
+                columns: DETAILS,
+                key: &[&["row"]],
+                required: &[&["payer"], &["payee"], &["use"], &["amount"]],
+            },
         }
     }
 }
@@ -261,14 +268,14 @@ fn pages_in(path: &Path) -> Result<Vec<PageKind>, CliError> {
 }
 
 fn has_page(path: &Path, page: PageKind) -> bool {
-    File::open(path).is_ok_and(|file| has_header(file, &[page.columns()], DEFAULT_NAMINGS) == Ok(true))
+    Input::open(path).and_then(|input| has_header(&input, &page.kind())) == Ok(true)
 }
 
-fn open(path: &Path, page: PageKind) -> Result<TableReader<File>, CliError> {
+fn open(path: &Path, page: PageKind) -> Result<TableReader, CliError> {
     let file = File::open(path).map_err(|error| io_error("read", path, &error))?;
-    TableReader::open(file, &[page.columns()]).map_err(|error| {
-        let details = PageKind::Details.columns().join(", ");
-        let summary = PageKind::Summary.columns().join(", ");
+    TableReader::open(&Input::from(file), &page.kind()).map_err(|error| {
+        let [details, summary] = [PageKind::Details, PageKind::Summary]
+            .map(|page| [page.kind().key, page.kind().required].concat().concat().join(", "));
         let next = tr!(
             "give a csv with the columns of details ({details}) or of a summary ({summary}), or a workbook",
             details,
@@ -303,14 +310,14 @@ impl StatementId {
     }
 
     /// Reads the month and the province from a row.
-    pub fn read_from_row<R: std::io::Read>(&mut self, reader: &TableReader<R>) -> Result<(), String> {
+    pub fn read_from_row(&mut self, reader: &TableReader) -> Result<(), String> {
         if reader.has("month") {
             // More text than a month says that it is preliminary.
             self.is_preliminary = reader.cell("month")?.len() > MONTH_EXAMPLE.len();
-            self.month = Some(reader.read("month", &tr!("month such as 2026-10"), parse_month)?);
+            self.month = Some(reader.read("month", || tr!("a month such as 2026-10"), parse_month)?);
         }
         if reader.has("province") {
-            self.province = Some(reader.read("province", &tr!("province such as 44"), parse_province)?);
+            self.province = Some(reader.read("province", || tr!("a province such as 44"), parse_province)?);
         }
         Ok(())
     }
@@ -318,7 +325,7 @@ impl StatementId {
 
 /// The expected form of an area, for errors.
 pub fn expected_area() -> String {
-    tr!("area such as 320500")
+    tr!("an area such as 320500")
 }
 
 const MONTH_EXAMPLE: &str = "2026-10";

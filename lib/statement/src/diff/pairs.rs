@@ -8,7 +8,6 @@ use ledger::state::Use;
 use runtime::CliError;
 use spreadsheet::{TableReader, read_error};
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::File;
 use std::path::Path;
 
 /// The columns of the uses, in the order of [`Use::ALL`].
@@ -99,15 +98,15 @@ fn read(path: &Path) -> Result<(ComparedPage, Pairs), CliError> {
     Ok((page, pairs))
 }
 
-fn read_rows(mut reader: TableReader<File>, page: &mut ComparedPage) -> Result<Pairs, String> {
+fn read_rows(mut reader: TableReader, page: &mut ComparedPage) -> Result<Pairs, String> {
     let mut pairs = Pairs::new();
-    while reader.advance_past_totals("our area")? {
+    while reader.advance()? {
         if pairs.is_empty() {
             page.identity.read_from_row(&reader)?;
         }
 
-        let ours = reader.read("our area", &expected_area(), parse_area)?;
-        let theirs = reader.read("their area", &expected_area(), parse_area)?;
+        let ours = reader.read("our area", expected_area, parse_area)?;
+        let theirs = reader.read("their area", expected_area, parse_area)?;
         let mut amounts = PairAmounts {
             payable: reader.fen("payable")?,
             receivable: reader.fen("receivable")?,

@@ -2,13 +2,13 @@
 
 use super::MarkEntry;
 use super::{LINES_SHEET, Mark, ORDER_SHEET, read_mark};
+use crate::columns::ORDER;
 use crate::data::Parties;
 use crate::diff::{StatementId, parse_province};
 use crate::words::{self, Direction};
 use ledger::Province;
 use spreadsheet::yuan;
-use spreadsheet::{TableInput, TableReader, sheet_names};
-use std::io::Read;
+use spreadsheet::{Input, Kind, TableReader, sheet_names};
 
 /// A marked row of the payment order.
 pub struct Order {
@@ -25,14 +25,21 @@ pub struct Order {
 }
 
 /// Reads the marked rows. A csv file and a statement of an earlier version have none.
-pub fn read<R: TableInput>(open: impl Fn() -> Result<R, String>) -> Result<Vec<Order>, String> {
-    let columns: &[&str] =
-        &["mark", "number", "direction", "their code", "line", "to the payee", "to the fund"];
+pub fn read(input: &Input) -> Result<Vec<Order>, String> {
+    let required: &[&[&str]] = &[
+        &["mark"],
+        &["number"],
+        &["direction"],
+        &["their code"],
+        &["line"],
+        &["to the payee"],
+        &["to the fund"],
+    ];
     let mut orders = Vec::new();
-    let mut reader = match TableReader::open(open()?, &[columns]) {
+    let mut reader = match TableReader::open(input, &Kind { columns: ORDER, key: &[], required }) {
         Ok(reader) => reader,
         Err(error) => {
-            let names = sheet_names(open()?).ok().flatten().unwrap_or_default();
+            let names = sheet_names(input).ok().flatten().unwrap_or_default();
             return if names.iter().any(|name| name == ORDER_SHEET) { Err(error) } else { Ok(orders) };
         }
     };
@@ -60,7 +67,7 @@ pub fn read<R: TableInput>(open: impl Fn() -> Result<R, String>) -> Result<Vec<O
         }
         let mut identity = StatementId::default();
         identity.read_from_row(&reader)?;
-        let other = reader.read("their code", &tr!("province such as 44"), parse_province)?;
+        let other = reader.read("their code", || tr!("a province such as 44"), parse_province)?;
         orders.push(Order {
             row,
             identity,
@@ -75,21 +82,25 @@ pub fn read<R: TableInput>(open: impl Fn() -> Result<R, String>) -> Result<Vec<O
     Ok(orders)
 }
 
-fn direction(reader: &TableReader<impl Read>) -> Result<Direction, String> {
+fn direction(reader: &TableReader) -> Result<Direction, String> {
     let parse_direction = |text: &str| words::parse(text, &Direction::ALL, Direction::word);
-    reader.read("direction", &tr!("direction such as 应付"), parse_direction)
+    reader.read("direction", || tr!("a direction such as 应付"), parse_direction)
 }
 
 /// The mark of the current row in the sheet of lines: its `own`, or else that of the order that covers it. Adds the line
 /// to the sum of that order.
 pub fn effective_mark(
     orders: &mut [Order],
-    line: &TableReader<impl Read>,
+    line: &TableReader,
     parties: Parties,
     own: Option<MarkEntry>,
 ) -> Result<Option<MarkEntry>, String> {
     if orders.is_empty() {
         return Ok(own);
+    }
+    // Without these columns, an order would confirm a disputed line, or pay none.
+    if let Some(name) = ["disputes", "confirmed"].into_iter().find(|name| !line.has(name)) {
+        return Err(tr!("there is no column {name:?}", name));
     }
     let direction = direction(line)?;
     let counterparty = direction.counterparty(parties.payer, parties.payee);

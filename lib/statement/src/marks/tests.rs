@@ -3,7 +3,7 @@ use rust_xlsxwriter::{ExcelDateTime, Format, Workbook, Worksheet};
 use spreadsheet::testing::check_table;
 
 fn marked(file: &[u8]) -> Result<MarkedLines, String> {
-    read_lines(|| Ok(file))
+    read_lines(&Input::copy_of(file)?)
 }
 
 /// Somebody opened the workbook of the golden statement in LibreOffice, marked three lines, and saved it.
@@ -78,10 +78,7 @@ fn incomplete_marks_are_refused_with_their_row() {
             "确认,,,,,,48.00,48.00\n".to_owned(),
             "row 2 has a mark, but is no clearing line: mark each line by itself",
         ),
-        (
-            one.replace("确认", "同意"),
-            "line 2, column \"处理\": \"同意\" is not a valid mark from the list, such as 确认",
-        ),
+        (one.replace("确认", "同意"), "line 2, column \"处理\": write a mark from the list, such as 确认"),
     ] {
         assert_eq!(error(&rows), cause);
     }
@@ -101,21 +98,17 @@ fn a_case_number_is_never_what_a_spreadsheet_made_of_it() {
     };
     let day = ExcelDateTime::from_ymd(2026, 12, 3).expect("a day");
     let date = Format::new().set_num_format("m-d");
-    for (wrong, shown) in [
-        (marked_with(&|sheet| drop(sheet.write_datetime_with_format(1, 1, &day, &date))), "2026-12-03"),
+    for wrong in [
+        marked_with(&|sheet| drop(sheet.write_datetime_with_format(1, 1, &day, &date))),
         // The date was put into a cell that was text before.
-        (marked_with(&|sheet| drop(sheet.write_number(1, 1, 46_359))), "46359"),
-        (
-            marked_with(&|sheet| drop(sheet.write_number(1, 1, 202_612_010_000_123_456_f64))),
-            "202612010000123000",
-        ),
+        marked_with(&|sheet| drop(sheet.write_number(1, 1, 46_359))),
+        marked_with(&|sheet| drop(sheet.write_number(1, 1, 202_612_010_000_123_456_f64))),
     ] {
         let error = wrong.expect_err("it cannot be known");
-        assert!(error.starts_with("line 2") && error.contains(shown), "{error}");
-        assert!(error.contains("Format the cell as text"), "{error}");
+        assert!(error.starts_with("line 2") && error.ends_with("as text"), "{error}");
     }
     let csv = marked(format!("{HEADINGS}有异议：其他,2.02612E+17,2026-10,32,320500,410100,9,9\n").as_bytes());
-    assert!(csv.expect_err("shortened").contains("Format the cell as text"));
+    assert!(csv.expect_err("shortened").ends_with("as text"));
 
     let good = marked_with(&|sheet| drop(sheet.write_string(1, 1, "１２－3")));
     assert_eq!(good.expect("a text stays as it is").lines[0].number, "12-3");

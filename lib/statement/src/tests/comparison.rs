@@ -193,5 +193,5 @@ fn what_cannot_be_compared_says_why() {
     fs::write(&changed, text.replace("2026-10\t", "2026-09\t")).expect("kept");
     assert!(error(&details, &changed).contains("one statement is of 2026-10, the other of 2026-09"));
     fs::write(&changed, text.replace(".00,", ".001,")).expect("kept");
-    assert!(error(&details, &changed).contains("column \"amount\""), "{}", error(&details, &changed));
+    assert!(error(&details, &changed).contains("column \"金额 amount\""), "{}", error(&details, &changed));
 }

@@ -3,7 +3,6 @@
 use super::till;
 use crate::applications::read_answers;
 use crate::country::Country;
-use crate::deployment::ledger::Role;
 use crate::deployment::programs::Invocation;
 use crate::expected::enrolment::{Verdict, verdict};
 use crate::parties::people::Status;
@@ -70,12 +69,11 @@ pub async fn deliver_latest(country: &mut Country, code: &'static str) {
     deliver(country, code).await;
 }
 
+/// A daily export enrols nobody, so this is a load without `--update`.
 pub async fn load_newcomer(country: &mut Country, index: usize) {
     let entry = country.insurance_of(index).expect("an insurance");
     let export = Export::from([(index, vec![entry])]);
-    let output =
-        until_reached(country, command(country, &Role::Province(country.province(entry.area).code), &export))
-            .await;
+    let output = until_reached(country, command(country, country.province(entry.area).code, &export)).await;
     assert_eq!(output.code, Some(0), "the load of person {index}: {output:?}");
     country.note_arrival(index, entry);
 }
@@ -83,7 +81,7 @@ pub async fn load_newcomer(country: &mut Country, index: usize) {
 /// A city's own system loads one row, which must change the person. Returns none if a retained refund holds that back.
 pub async fn load_in_city(country: &mut Country, index: usize, entry: Entry) -> Option<()> {
     let export = Export::from([(index, vec![entry])]);
-    let output = until_reached(country, command(country, &Role::System(entry.area), &export)).await;
+    let output = until_reached(country, command(country, entry.area, &export).and(&["--update"])).await;
     let rejects = rejects(&output);
     let rejection = rejects.lines().nth(1);
     follow(country, country.province(entry.area).code, index, Verdict::Changes(entry), rejection);
@@ -97,8 +95,10 @@ pub async fn load_new_card(country: &Country, index: usize, former: &str) {
         "CERTNO,INSUTYPE,POOLAREA_NO,FORMER_CERTNO\n{},390,{},{former}\n",
         person.number, person.area
     );
-    let office = Role::Province(country.province(person.area).code);
-    let output = until_reached(country, load_command(country, &office, &table).and(&["--known-only"])).await;
+    let office = country.province(person.area).code;
+    let output =
+        until_reached(country, load_command(country, office, &table).and(&["--update", "--known-only"]))
+            .await;
     assert_eq!(output.code, Some(0), "the new card of person {index}: {output:?}");
 }
 
@@ -110,7 +110,7 @@ fn rejects(output: &program::CommandOutput) -> String {
 }
 
 /// Writes a file as the platform does, and returns the command that loads it.
-fn command(country: &Country, office: &Role, export: &Export) -> Invocation {
+fn command(country: &Country, office: &str, export: &Export) -> Invocation {
     // A platform's rows have the time of their export, so no two files are equal.
     let serial = country.next_serial();
     let mut table = HEADINGS.to_owned();
@@ -131,16 +131,16 @@ fn command(country: &Country, office: &Role, export: &Export) -> Invocation {
     load_command(country, office, &table)
 }
 
-fn load_command(country: &Country, office: &Role, table: &str) -> Invocation {
+fn load_command(country: &Country, office: &str, table: &str) -> Invocation {
     let file = country.folder.join(format!("export-{}.csv", country.next_serial()));
     fs::write(&file, table).expect("written");
-    let certs = country.ledger.certificates.folder_of(&office.name());
+    let certs = country.ledger.certificates.folder_of(&format!("loader/{office}"));
     let key = country.folder.join("province-32/person.key");
     Invocation::new(
         program::gongji(),
         &[&"load", &"persons", &file, &"--certs", &certs, &"--person-key", &key],
     )
-    .and(&["--update", "-o", "json", "--addr", &country.ledger.addresses.join(",")])
+    .and(&["-o", "json", "--addr", &country.ledger.addresses.join(",")])
 }
 
 /// Runs a load. During a kill, it follows exit code 5, which tells a province's job to try again.
@@ -180,8 +180,7 @@ async fn load(country: &mut Country, code: &'static str) {
         .filter(|patient| !country.are_tills_closed && is_unconcerned(patient))
         .choose(&mut country.rng);
 
-    let loading =
-        until_reached(country, command(country, &Role::Province(code), &export).and(&["--known-only"]));
+    let loading = until_reached(country, command(country, code, &export).and(&["--update", "--known-only"]));
     let (output, _) = tokio::join!(loading, async { till::settle_for(country, patient?).await });
     let rejects = rejects(&output);
     for (person, verdict) in verdicts {

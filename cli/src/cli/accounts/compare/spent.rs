@@ -9,11 +9,9 @@ use crate::cli_error::CliError;
 use crate::progress::RowProgress;
 use client::v1::event::Kind;
 use client::{Client, PostingKind, v1};
-use load::PassProgress;
-use load::Scope;
-use load::book::cells::PERSON;
-use load::book::{Book, BookRows};
+use load::kinds::PERSON;
 use load::sorter::{ExternalSorter, SortRow};
+use load::{PassProgress, Rows, Scope, Table};
 use operator::show::{self, Output};
 use serde_json::json;
 use spreadsheet::yuan;
@@ -62,7 +60,7 @@ impl SpentRows {
         client: &Client,
         scope: &Scope,
         index: u64,
-        book: &Book,
+        book: &Table,
     ) -> Result<SpentRows, CliError> {
         let mut rows = SpentRows { sorter: ExternalSorter::beside(&book.path), current_ids: HashMap::new() };
         let mut accounts = client.book_accounts(scope.province()).await?;
@@ -107,17 +105,16 @@ impl SpentRows {
     }
 
     /// Reads the book, and prints each person whose figures differ. The rows of a person's ids are added up.
-    pub fn compare(mut self, book: &Book, comparison: &mut Comparison) -> Result<SpentSums, CliError> {
+    pub fn compare(mut self, book: &Table, comparison: &mut Comparison) -> Result<SpentSums, CliError> {
         let mut rows = book.rows()?;
         while rows.advance()? {
             // The comparison of the amounts has reported a person who cannot be read.
-            let Ok(person) = rows.person(PERSON) else { continue };
-            match rows.fen(COLUMN) {
+            let Ok(Some(person)) = rows.parse(|rows| rows.person(PERSON)) else { continue };
+            match rows.ledger_fen(COLUMN) {
                 Ok(fen) => self.add(person.as_u128(), rows.line(), fen)?,
                 Err(cause) => comparison.report_unreadable(rows.line(), &cause),
             }
         }
-        book.check_unchanged()?;
 
         let mut sums = SpentSums::default();
         let mut last: Option<PersonSpent> = None;
@@ -175,7 +172,7 @@ impl SpentSums {
 }
 
 /// Refuses the export of a whole book that lacks the column. An area cannot compare it.
-pub fn require_column(rows: &BookRows, scope: &Scope, is_outside: bool) -> Result<(), CliError> {
+pub fn require_column(rows: &Rows, scope: &Scope, is_outside: bool) -> Result<(), CliError> {
     if is_outside && scope.is_province() && !rows.has(COLUMN) {
         let what = tr!("the file has no column spent, so a payment that was booked twice would go unnoticed");
         return Err(CliError::usage(what).next(tr!("export what each account has spent for the ledger, too")));

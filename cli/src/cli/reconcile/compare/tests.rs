@@ -1,7 +1,7 @@
 //! Files of the other side, compared with rows of the ledger.
 
 use super::*;
-use crate::golden::fuzz_reader;
+use crate::golden::{fuzz_reader, with_file};
 use spreadsheet::testing::check_table;
 
 fn row(id: &str) -> DayRow {
@@ -9,14 +9,18 @@ fn row(id: &str) -> DayRow {
 }
 
 fn read(file: &[u8]) -> Result<TheirRows, String> {
-    TheirRows::from_reader(file, usize::MAX, false)
+    read_with(file, usize::MAX, false)
+}
+
+fn read_with(bytes: &[u8], max_rows: usize, aid_only: bool) -> Result<TheirRows, String> {
+    with_file(bytes, |path| TheirRows::read(path, max_rows, aid_only))
 }
 
 #[test]
 fn no_more_rows_are_held_than_the_limit() {
     let file = format!("setl_id,{}\n1-0,1,1,0,0\n2-0,1,1,0,0\n合计,2,2,0,0\n", AMOUNT_COLUMNS.join(","));
-    assert_eq!(TheirRows::from_reader(file.as_bytes(), 2, false).expect("rows").0.len(), 2);
-    let error = TheirRows::from_reader(file.as_bytes(), 1, false).expect_err("too many");
+    assert_eq!(read_with(file.as_bytes(), 2, false).expect("rows").0.len(), 2);
+    let error = read_with(file.as_bytes(), 1, false).expect_err("too many");
     assert!(error.contains("more than 1 rows") && error.contains("--max-rows"), "{error}");
 }
 
@@ -149,7 +153,7 @@ fn a_file_that_is_not_understood_says_where() {
     assert!(error("setl_id,acct_pay\n1-0,1").contains("no column psn_part_amt"));
     let head = "setl_id,psn_part_amt,acct_pay,acct_mulaid_pay,psn_cash_pay\n";
     assert!(error(&format!("{head}1-0,1,1,0,0\n1-0,1,1,0,0")).contains("line 3: 1-0 appears twice"));
-    assert!(error(&format!("{head}1-0,1.001,1,0,0")).contains("\"1.001\" is not a valid amount"));
+    assert!(error(&format!("{head}1-0,1.001,1,0,0")).contains("column \"psn_part_amt\": write an amount"));
     for lost in ["", "1月22日", "2026-10-01", "2026/10/1", "Jan-22", "4.1E+10", "01-0", "-1-0", "1-0-0"] {
         let error = error(&format!("{head}1-0,1,1,0,0\n{lost},1,1,0,0"));
         assert!(error.starts_with("line 3, column \"setl_id\""), "{error}");
@@ -161,8 +165,7 @@ fn a_file_that_is_not_understood_says_where() {
 fn only_the_compared_columns_are_needed_and_a_day_may_be_empty() {
     let head = "setl_id,medfee_sumamt,acct_pay,cash_payamt,acct_mulaid_pay,refd_setl_flag\n";
     let aid = |rows: &str| {
-        let read =
-            TheirRows::from_reader(format!("{head}{rows}").as_bytes(), usize::MAX, true).expect("rows");
+        let read = read_with(format!("{head}{rows}").as_bytes(), usize::MAX, true).expect("rows");
         read.compare_aid(10).rows.iter().map(|row| row.parts().aid).collect::<Vec<_>>()
     };
     assert!(aid("").is_empty());

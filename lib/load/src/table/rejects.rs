@@ -1,11 +1,12 @@
-//! Writes the rejected rows of a book in the format of its file, each with its line and the reason.
+//! Writes the rejected rows of a table in the format of its file, each with its line and the reason.
 
-use super::{BookRows, exported};
+use super::Rows;
 use encoding_rs::{Encoding, GB18030, UTF_16BE, UTF_16LE};
 use files::{PartialFile, folder_of};
+use prost_types::Timestamp;
 use runtime::CliError;
 use rust_xlsxwriter::{DocProperties, ExcelDateTime, Format, Workbook, XlsxError};
-use spreadsheet::sheet::BYTE_ORDER_MARK;
+use spreadsheet::sheet::{BYTE_ORDER_MARK, ColumnType};
 use spreadsheet::strip_protection;
 use spreadsheet::workbook::{MERGED_MARKER, NUMBER_MARKER};
 use spreadsheet::xlsx_errors::catch_workbook_errors;
@@ -16,18 +17,15 @@ use std::time::SystemTime;
 const ADDED_COLUMNS: [&str; 2] = ["source_line", "reject_reason"];
 /// The headings of the added columns.
 const ADDED_HEADINGS: [&str; 2] = ["原行号 source line", "未导入原因 reject reason"];
-/// The heading of the column that is added to the rows of an export, unless they have it.
+/// The heading of the column that is added to the rows, unless they have it.
 const EXPORTED_HEADING: &str = "原导出时间 exported at";
 /// The width of each column in a workbook, in digits.
 const COLUMN_WIDTH: u8 = 22;
 
-/// The columns that stay numbers, so that people can add them up.
-const AMOUNT_COLUMNS: [&str; 4] = ["amount", "balance", "frozen", "quota"];
-
 /// The file of rejected rows, while it is written.
 pub struct RejectsWriter {
     file: PartialFile,
-    /// The encoding of the book. None for a workbook.
+    /// The encoding of the table. None for a workbook.
     encoding: Option<&'static Encoding>,
     /// The cell for the time of the export, if that column is added.
     exported_at: Option<String>,
@@ -38,14 +36,11 @@ pub struct RejectsWriter {
 
 impl RejectsWriter {
     /// Writes the headings.
-    pub fn new(
-        file: PartialFile,
-        rows: &BookRows,
-        exported_at: Option<SystemTime>,
-    ) -> Result<RejectsWriter, CliError> {
-        let headings = rows.table.headings();
-        let encoding = rows.table.encoding();
-        let exported_at = exported_at.filter(|_| !rows.has(exported::COLUMN)).map(exported::format);
+    pub fn new(file: PartialFile, rows: &Rows) -> Result<RejectsWriter, CliError> {
+        let headings = &rows.headings().iter().collect();
+        let encoding = rows.encoding();
+        // Correcting the rows gives their file a new time.
+        let exported_at = (!rows.has("exported_at")).then(|| format_time(rows.table().exported_at()));
         let mut rejects = RejectsWriter { file, encoding, exported_at, workbook: Workbook::new(), rows: 0 };
         match encoding {
             None => catch_workbook_errors(&rejects.file.path, || {
@@ -64,46 +59,43 @@ impl RejectsWriter {
     }
 
     /// Writes the current row.
-    pub fn add(&mut self, rows: &BookRows, reason: &str) -> Result<(), CliError> {
+    pub fn add(&mut self, rows: &Rows, reason: &str) -> Result<(), CliError> {
         let line = rows.line().to_string();
         let exported_at = self.exported_at.clone();
-        self.write_row(
-            rows,
-            rows.table.row(),
-            &[&[&line, reason], exported_at.as_deref().as_slice()].concat(),
-        )
+        self.write_row(rows, rows.row(), &[&[&line, reason], exported_at.as_deref().as_slice()].concat())
     }
 
-    fn write_row(&mut self, rows: &BookRows, row: &csv::ByteRecord, added: &[&str]) -> Result<(), CliError> {
-        let names = rows.table.names().iter().map(String::as_str);
-        let original_columns = names.enumerate().filter(|(_, name)| !ADDED_COLUMNS.contains(name));
-        let cells = original_columns
-            .map(|(position, name)| (name, String::from_utf8_lossy(row.get(position).unwrap_or_default())));
+    fn write_row(&mut self, rows: &Rows, row: &csv::StringRecord, added: &[&str]) -> Result<(), CliError> {
+        let columns = (0..rows.headings().len()).map(|position| (position, rows.column_at(position)));
+        let original_columns =
+            columns.filter(|(_, column)| column.is_none_or(|column| !ADDED_COLUMNS.contains(&column.en)));
+        let cells = original_columns.map(|(position, column)| {
+            (
+                column.is_some_and(|column| column.kind == ColumnType::Money),
+                row.get(position).unwrap_or_default(),
+            )
+        });
         let added = added.iter().copied().map(Cow::Borrowed);
         let Some(encoding) = self.encoding else {
-            // An amount in merged cells stands in their first row only.
-            let cells = cells.map(|(name, cell)| match cell.strip_suffix(MERGED_MARKER) {
-                Some(_) if AMOUNT_COLUMNS.contains(&name) => Cow::Borrowed(""),
-                Some(text) => Cow::Owned(text.to_owned()),
-                None => cell,
+            // An amount in merged cells stays unreadable until somebody has divided it.
+            let cells = cells.map(|(is_amount, cell)| match cell.strip_suffix(MERGED_MARKER) {
+                Some(_) if is_amount => Cow::Owned(format!("{}?", strip_protection(cell))),
+                text => Cow::Borrowed(text.unwrap_or(cell)),
             });
             let path = self.file.path.clone();
             return catch_workbook_errors(&path, || Ok(self.write_workbook_row(cells.chain(added))?));
         };
-        let cells = cells.map(|(name, cell)| protect_cell(name, &cell).into()).chain(added);
+        let cells = cells.map(|(is_amount, cell)| protect_cell(is_amount, cell).into()).chain(added);
         let cells: Vec<String> = cells.map(|cell| format!("\"{}\"", cell.replace('"', "\"\""))).collect();
-        let delimiter = char::from(rows.table.delimiter()).to_string();
+        let delimiter = char::from(rows.delimiter()).to_string();
         self.write_text(&(cells.join(&delimiter) + "\r\n"), encoding)
     }
 
     /// Writes a row of the workbook. A number stays one, so that a rounded one never passes for a text.
-    fn write_workbook_row<'a>(
-        &mut self,
-        write_workbook_row: impl Iterator<Item = Cow<'a, str>>,
-    ) -> Result<(), XlsxError> {
+    fn write_workbook_row<'a>(&mut self, cells: impl Iterator<Item = Cow<'a, str>>) -> Result<(), XlsxError> {
         let sheet = self.workbook.worksheet_from_index(0)?;
         let as_text = Format::new().set_num_format("@");
-        for (column, cell) in (0..).zip(write_workbook_row) {
+        for (column, cell) in (0..).zip(cells) {
             match cell.strip_prefix(NUMBER_MARKER).and_then(|number| number.parse::<f64>().ok()) {
                 Some(number) => sheet.write_number(self.rows, column, number)?,
                 None => {
@@ -143,10 +135,16 @@ impl RejectsWriter {
     }
 }
 
-/// A cell of a csv file in a form that a spreadsheet neither rounds nor calculates.
-fn protect_cell(name: &str, cell: &str) -> String {
+/// A time in a form that spreadsheets leave alone.
+pub fn format_time(time: SystemTime) -> String {
+    Timestamp { nanos: 0, ..time.into() }.to_string()
+}
+
+/// A cell of a csv file in a form that a spreadsheet neither rounds nor calculates. Amounts stay numbers, so that people can
+/// add them up.
+fn protect_cell(is_amount: bool, cell: &str) -> String {
     let bare = strip_protection(cell);
-    if AMOUNT_COLUMNS.contains(&name) && spreadsheet::yuan::parse(bare).is_some() {
+    if is_amount && spreadsheet::yuan::parse(bare).is_some() {
         bare.into()
     } else if bare.is_ascii() && bare.starts_with(|first: char| first.is_ascii_digit()) {
         format!("{bare}\t")

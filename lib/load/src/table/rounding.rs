@@ -1,10 +1,11 @@
-//! Reads the identity documents of one list, and notices if a program has rounded its numbers.
-//!
-//! One rounded number in eleven has the right check digit by chance, so only the list as a whole gives it away.
+//! Notices that a program has rounded the long numbers of a list. One rounded identity number in eleven has the right check
+//! digit by chance, and other ids have none, so only the list as a whole gives it away.
 
 use identity::{DocumentFault, IdentityDocument, OddNumbers};
-use std::cell::Cell;
+use spreadsheet::RawCell;
 
+/// The share of files in which chance alone may let ids pass for rounded.
+const FALSE_ALARMS: f64 = 0.002;
 /// The length of the number of an identity card.
 const CARD_DIGITS: usize = 18;
 /// The fewest wrong numbers that prove a double. About one real number in twenty is a value that a double can have.
@@ -39,7 +40,7 @@ impl Rounding {
     }
 
     /// The warning about a list that was rounded in this way.
-    pub fn warning(self) -> String {
+    fn warning(self) -> String {
         match self {
             Rounding::Spreadsheet => {
                 tr!("a spreadsheet has rounded numbers in this file, so all that end with 000 are rejected")
@@ -59,79 +60,60 @@ struct Suspects {
     right: u64,
 }
 
-/// The odd numbers that were admitted.
-#[derive(Clone, Copy)]
-struct Admitted {
-    count: u64,
-    first_line: u64,
-    first_fault: DocumentFault,
-}
-
-/// Parses the documents of one pass over a list, and keeps count of their faults.
-pub struct DocumentReader {
+/// Parses a document of a list that has suffered a `rounding`. No number that it explains is trusted.
+pub fn parse_document(
+    kind: &str,
+    number: &str,
     odd: OddNumbers,
-    /// The rounding that an earlier pass has found. No number that it explains is trusted.
-    known_rounding: Option<Rounding>,
-    zeros: Cell<Suspects>,
-    doubles: Cell<Suspects>,
-    /// The count of all wrong check digits.
-    wrong: Cell<u64>,
-    admitted: Cell<Option<Admitted>>,
+    rounding: Option<Rounding>,
+) -> Result<IdentityDocument, DocumentFault> {
+    let document = IdentityDocument::parse(kind, number, OddNumbers::Admit)?;
+    let is_wrong = document.oddity() == Some(DocumentFault::CheckDigit);
+    if rounding
+        .or(is_wrong.then_some(Rounding::Spreadsheet))
+        .is_some_and(|rounding| rounding.explains(&document))
+    {
+        return Err(DocumentFault::FloatingPoint);
+    }
+    match document.oddity() {
+        Some(fault) if odd == OddNumbers::Refuse => Err(fault),
+        _ => Ok(document),
+    }
 }
 
-impl DocumentReader {
-    pub(crate) fn new(odd: OddNumbers, known_rounding: Option<Rounding>) -> DocumentReader {
-        DocumentReader {
-            odd,
-            known_rounding,
-            zeros: Cell::default(),
-            doubles: Cell::default(),
-            wrong: Cell::default(),
-            admitted: Cell::default(),
-        }
-    }
+/// Counts the faults of the documents in a list.
+#[derive(Default)]
+pub struct DocumentTally {
+    zeros: Suspects,
+    doubles: Suspects,
+    /// The count of all wrong check digits.
+    wrong: u64,
+    /// The count of the odd numbers, and the line and the fault of the first.
+    odd: Option<(u64, u64, DocumentFault)>,
+}
 
-    /// Parses the document in a line.
-    pub(crate) fn read(
-        &self,
-        line: u64,
-        kind: &str,
-        number: &str,
-    ) -> Result<IdentityDocument, DocumentFault> {
-        let document = IdentityDocument::parse(kind, number, OddNumbers::Admit)?;
+impl DocumentTally {
+    pub fn add(&mut self, line: u64, document: &IdentityDocument) {
         let is_wrong = document.oddity() == Some(DocumentFault::CheckDigit);
-        self.wrong.update(|count| count + u64::from(is_wrong));
-        for (rounding, suspects) in [(Rounding::Spreadsheet, &self.zeros), (Rounding::Double, &self.doubles)]
+        self.wrong += u64::from(is_wrong);
+        for (rounding, suspects) in
+            [(Rounding::Spreadsheet, &mut self.zeros), (Rounding::Double, &mut self.doubles)]
         {
-            if rounding.explains(&document) {
-                suspects.update(|Suspects { wrong, right }| Suspects {
-                    wrong: wrong + u64::from(is_wrong),
-                    right: right + u64::from(document.oddity().is_none()),
-                });
+            if rounding.explains(document) {
+                suspects.wrong += u64::from(is_wrong);
+                suspects.right += u64::from(document.oddity().is_none());
             }
-        }
-
-        let rounding = self.known_rounding.or(is_wrong.then_some(Rounding::Spreadsheet));
-        if rounding.is_some_and(|rounding| rounding.explains(&document)) {
-            return Err(DocumentFault::FloatingPoint);
         }
         if let Some(fault) = document.oddity() {
-            if self.odd == OddNumbers::Refuse {
-                return Err(fault);
-            }
-            let earlier =
-                self.admitted.get().unwrap_or(Admitted { count: 0, first_line: line, first_fault: fault });
-            self.admitted.set(Some(Admitted { count: earlier.count + 1, ..earlier }));
+            self.odd.get_or_insert((0, line, fault)).0 += 1;
         }
-        Ok(document)
     }
 
-    /// The rounding that the numbers so far have suffered: most of those that it explains are wrong.
+    /// The rounding that the numbers have suffered: most of those that it explains are wrong.
     pub fn rounding(&self) -> Option<Rounding> {
-        let zeros = self.zeros.get();
-        let doubles = self.doubles.get();
+        let DocumentTally { zeros, doubles, wrong, .. } = *self;
         // A list of known exceptions has wrong check digits, too, but a double explains few of them.
-        let explains_most = doubles.wrong * 2 > self.wrong.get();
+        let explains_most = doubles.wrong * 2 > wrong;
         if doubles.wrong > doubles.right && doubles.wrong - zeros.wrong >= MIN_WRONG_DOUBLES && explains_most
         {
             Some(Rounding::Double)
@@ -140,20 +122,41 @@ impl DocumentReader {
         }
     }
 
-    /// True if a first pass has let numbers through that the list as a whole shows to be rounded.
-    pub fn has_passed_rounded(&self) -> bool {
-        self.rounding().is_some_and(|rounding| rounding == Rounding::Double || self.zeros.get().right > 0)
+    /// The warning about a rounding, or else about the odd numbers that are admitted.
+    pub fn warning(&self, odd: OddNumbers) -> Option<String> {
+        self.rounding().map(Rounding::warning).or_else(|| {
+            let (count, line, fault) = self.odd.filter(|_| odd == OddNumbers::Admit)?;
+            Some(tr!(
+                "odd identity numbers were taken as they are: {count}. The first is in line {line}: {why}",
+                count,
+                line,
+                fault
+            ))
+        })
+    }
+}
+
+/// Counts the long numbers of a column that have only zeros after the digits that a spreadsheet keeps.
+#[derive(Default)]
+pub struct ZeroTally {
+    suspects: u32,
+    /// The count that chance explains.
+    expected: f64,
+}
+
+impl ZeroTally {
+    pub fn is_suspect(cell: RawCell<'_>) -> bool {
+        cell.endangered_digits().is_some_and(|digits| digits.bytes().all(|digit| digit == b'0'))
     }
 
-    /// The warning about the odd numbers that were admitted, if there are any.
-    pub fn odd_warning(&self) -> Option<String> {
-        let Admitted { count, first_line, first_fault } = self.admitted.get()?;
-        Some(tr!(
-            "odd identity numbers were taken as they are: {count}. The first is in line {line}: {why}",
-            count,
-            first_line,
-            first_fault
-        ))
+    pub fn add(&mut self, cell: RawCell<'_>) {
+        self.suspects += u32::from(ZeroTally::is_suspect(cell));
+        self.expected += cell.endangered_digits().map_or(0.0, |digits| 0.1_f64.powf(digits.len() as f64));
+    }
+
+    /// True if chance is no explanation: it gives `k` suspects or more with a probability of at most `expected^k / k!`.
+    pub fn is_rounded(&self) -> bool {
+        (1..=self.suspects).map(|k| (self.expected / f64::from(k)).ln()).sum::<f64>() < FALSE_ALARMS.ln()
     }
 }
 
@@ -175,12 +178,15 @@ mod tests {
 
     /// The numbers that get an id in the second pass over a list.
     fn accepted(numbers: &[String], odd: OddNumbers) -> Vec<String> {
-        let pass = |reader: &DocumentReader| {
-            numbers.iter().filter(|number| reader.read(1, "", number).is_ok()).cloned().collect::<Vec<_>>()
-        };
-        let first = DocumentReader::new(odd, None);
-        pass(&first);
-        pass(&DocumentReader::new(odd, first.rounding()))
+        let mut tally = DocumentTally::default();
+        let documents =
+            numbers.iter().filter_map(|number| IdentityDocument::parse("", number, OddNumbers::Admit).ok());
+        documents.for_each(|document| tally.add(1, &document));
+        numbers
+            .iter()
+            .filter(|number| parse_document("", number, odd, tally.rounding()).is_ok())
+            .cloned()
+            .collect()
     }
 
     #[test]
@@ -198,6 +204,19 @@ mod tests {
             for odd in [OddNumbers::Refuse, OddNumbers::Admit] {
                 assert_eq!(accepted(&rounded, odd), Vec::<String>::new());
             }
+        }
+    }
+
+    #[test]
+    fn ids_pass_for_rounded_only_if_too_many_end_with_zeros() {
+        let is_rounded = |serials: &[u64]| {
+            let mut tally = ZeroTally::default();
+            serials.iter().for_each(|serial| tally.add(RawCell::new(&format!("410100270109{serial:06}"))));
+            tally.is_rounded()
+        };
+        assert!(is_rounded(&[1_000]) && is_rounded(&[1_000, 2_000, 2_001, 2_002]));
+        for count in [1, 10, 1_000, 100_000] {
+            assert!(!is_rounded(&(995..995 + count).collect::<Vec<_>>()), "{count} in a row");
         }
     }
 

@@ -1,37 +1,39 @@
-use super::cells::PERSON;
 use super::rejects::RejectsWriter;
 use super::*;
+use crate::Silent;
+use crate::kinds::{self, PERSON};
 use encoding_rs::GB18030;
 use files::PartialFile;
 use rust_xlsxwriter::Workbook;
 use spreadsheet::testing::check_table;
 use std::fs;
 
-const LAYOUTS: &[&[&str]] = &[&["certno", "balance"]];
+mod guards;
+
 /// A made-up identity number with zeros at its end, and the right check digit.
 const ZEROS: &str = "110101190001190000";
 
-fn book(file: &Path) -> Result<Book, CliError> {
-    Book::open(file, Some(PersonKey::new("made-up-key")), LAYOUTS)
+fn open(bytes: &[u8], kind: &'static TableKind) -> Result<Table, String> {
+    let key = Some(PersonKey::new("made-up-key"));
+    let options = TableOptions { key, odd_numbers: OddNumbers::Refuse, more_columns: Vec::new() };
+    let path = std::env::temp_dir().join("table");
+    Table::of_input(&path, Input::copy_of(bytes)?, kind, options, &Silent)
+        .map_err(|error| format!("{error}: {}", error.why.concat()))
 }
 
 /// The person and the balance of a row, or its error.
 type Row = Result<(String, i64), String>;
 
 fn read(bytes: impl AsRef<[u8]>) -> Result<Vec<Row>, String> {
-    let file = tempfile::NamedTempFile::new().expect("a file");
-    fs::write(file.path(), bytes).expect("written");
-    let all = || {
-        let mut rows = book(file.path())?.rows()?;
-        let mut found = Vec::new();
-        while rows.advance()? {
-            found.push(
-                rows.person(PERSON).and_then(|id| Ok((id.to_string(), rows.non_negative_fen("balance")?))),
-            );
-        }
-        Ok(found)
-    };
-    all().map_err(|error: CliError| error.why.join("\n"))
+    let mut rows = open(bytes.as_ref(), &kinds::BALANCES)?.rows().expect("a pass");
+    let mut found = Vec::new();
+    while rows.advance().expect("a row") {
+        found.extend(
+            rows.parse(|rows| Ok((rows.person(PERSON)?.to_string(), rows.non_negative_fen("balance")?)))
+                .transpose(),
+        );
+    }
+    Ok(found)
 }
 
 #[test]
@@ -53,22 +55,25 @@ fn a_book_is_the_same_however_it_was_saved() {
 
 #[test]
 fn headings_are_known_in_both_languages() {
-    for (heading, name) in [
-        ("共济人身份证号码", "donor_certno"),
-        ("被授权人证件号", "beneficiary_certno"),
-        ("使用人证件类型", "beneficiary_cert_type"),
-        ("证件号码 certno", "certno"),
-        ("Donor CertNo", "donor_certno"),
-        ("*参保状态（1正常 2暂停）", "status"),
-        ("PSN_CERT_TYPE", "cert_type"),
-        ("未导入原因 reject reason", "reject_reason"),
-        ("共济人姓名", ""),
+    for (kind, headings, names) in [
+        (
+            &kinds::BINDINGS,
+            "Donor CertNo,被授权人证件号,使用人证件类型,共济人姓名,关系 kinship,since,未导入原因 reject reason",
+            "donor_certno beneficiary_certno beneficiary_cert_type kinship since reject_reason",
+        ),
+        (
+            &kinds::BINDINGS,
+            "共济人,,被共济人,,关系,建立日期\n姓名,身份证号码,姓名,证件号码,,",
+            "donor_certno beneficiary_certno kinship since",
+        ),
+        (
+            &kinds::EXPORT,
+            "证件号码 certno,*参保状态（1正常 2暂停）,参保状态名称,PSN_CERT_TYPE,险种,险种代码",
+            "certno status cert_type insurance",
+        ),
     ] {
-        assert_eq!(
-            spreadsheet::naming::book_column(heading.as_bytes()).unwrap_or_default(),
-            name,
-            "{heading}"
-        );
+        let table = open(format!("{headings}\nTEST-1,TEST-2\n").as_bytes(), kind).expect(headings);
+        assert_eq!(table.header().columns().map(|column| column.en).collect::<Vec<_>>().join(" "), names);
     }
 }
 
@@ -114,22 +119,21 @@ fn a_row_without_an_end_is_not_read_into_memory() {
 
 #[test]
 fn rejected_rows_keep_their_form_and_can_be_read_again() {
-    let text = format!("姓名;证件号码;余额;备注\n测试甲;{ZEROS};-1.50;=1+1\n\"测\"\"试\";=\"00123\";2\n");
+    let text =
+        format!("姓名;证件号码;余额;备注;导出时间\n测试甲;{ZEROS};-1.50;=1+1\n\"测\"\"试\";=\"00123\";2\n");
     let utf16: Vec<u8> = format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_be_bytes).collect();
     let mut sheets = Workbook::new();
-    let sheet = sheets.add_worksheet().write_row(0, 0, ["证件号码", "余额"]).expect("written");
+    let sheet = sheets.add_worksheet().write_row(0, 0, ["证件号码", "余额", "导出时间"]).expect("written");
     sheet
         .write_row(1, 0, [ZEROS, "=1+1"])
         .and_then(|sheet| sheet.write_row(2, 0, [1.1e17, 2.5]))
         .expect("written");
     let folder = tempfile::tempdir().expect("a folder");
     let copied = |bytes: &[u8]| {
-        let file = folder.path().join("in");
         let copy = folder.path().join("out");
-        fs::write(&file, bytes).expect("written");
-        let mut rows = book(&file).and_then(|book| book.rows()).expect("rows");
-        let mut rejects = RejectsWriter::new(PartialFile::create(copy.clone()).expect("a file"), &rows, None)
-            .expect("begun");
+        let mut rows = open(bytes, &kinds::BALANCES).expect("a table").rows().expect("a pass");
+        let mut rejects =
+            RejectsWriter::new(PartialFile::create(copy.clone()).expect("a file"), &rows).expect("begun");
         while rows.advance().expect("a row") {
             rejects.add(&rows, "原因").expect("written");
         }
@@ -138,8 +142,8 @@ fn rejected_rows_keep_their_form_and_can_be_read_again() {
         fs::read(copy).expect("a copy")
     };
     let expected = format!(
-        "\"姓名\";\"证件号码\";\"余额\";\"备注\";\"原行号 source line\";\"未导入原因 reject reason\"\r\n\
-         \"测试甲\";\"{ZEROS}\t\";\"-1.50\";\"'=1+1\";\"2\";\"原因\"\r\n\"测\"\"试\";\"00123\t\";\"2\";\"\";\"3\";\"原因\"\r\n"
+        "\"姓名\";\"证件号码\";\"余额\";\"备注\";\"导出时间\";\"原行号 source line\";\"未导入原因 reject reason\"\r\n\
+         \"测试甲\";\"{ZEROS}\t\";\"-1.50\";\"'=1+1\";\"\";\"2\";\"原因\"\r\n\"测\"\"试\";\"00123\t\";\"2\";\"\";\"\";\"3\";\"原因\"\r\n"
     );
     let marked = format!("\u{feff}{expected}");
     assert_eq!(String::from_utf8(copied(text.as_bytes())).as_ref(), Ok(&marked));
@@ -155,14 +159,11 @@ fn rejected_rows_keep_their_form_and_can_be_read_again() {
 #[test]
 fn a_heading_in_gbk_is_never_taken_for_an_unknown_one() {
     let status = |text: &str| {
-        let file = tempfile::NamedTempFile::new().expect("a file");
-        fs::write(file.path(), GB18030.encode(text).0).expect("written");
-        let mut rows = book(file.path()).and_then(|book| book.rows()).expect("rows");
-        rows.check_unread_headings()?;
+        let mut rows = open(&GB18030.encode(text).0, &kinds::EXPORT)?.rows().expect("a pass");
         assert!(rows.advance().expect("a row"));
-        Ok::<_, String>(rows.text("status"))
+        Ok::<_, String>(rows.text("status").into_owned())
     };
-    assert_eq!(status("certno,balance,状态\nTEST-1,1,死亡\n").as_deref(), Ok("死亡"));
-    let error = status("certno,balance,状态\nTEST-1,1,4\n").expect_err("these bytes are UTF-8 too");
+    assert_eq!(status("certno,area,状态\nTEST-1,1,死亡\n").as_deref(), Ok("死亡"));
+    let error = status("certno,area,状态\nTEST-1,1,4\n").expect_err("these bytes are UTF-8 too");
     assert!(error.contains("Name it status"), "{error}");
 }

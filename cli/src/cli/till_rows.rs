@@ -1,0 +1,31 @@
+//! What `reenter` and `reconcile` read alike in the row of a till.
+
+use spreadsheet::{TableReader, yuan};
+
+/// The part of `acct_mulaid_pay` that the platform has paid by itself, as its own family aid (家庭共济).
+pub const FAMILY_AID: &str = "family_aid_pay";
+
+/// An amount in fen. It is below zero in most refunds.
+pub fn fen(row: &TableReader, name: &str) -> Result<i128, String> {
+    let fen = Some(row.fen(name)?).filter(|fen| fen.abs() <= yuan::MAX_NUMERIC_FEN);
+    fen.ok_or_else(|| row.invalid_cell_error(name, &tr!("an amount in yuan, such as 1234.50")))
+}
+
+/// The ledger's part of the aid, in fen, with the sign of `acct_mulaid_pay`. Without [`FAMILY_AID`], it is all.
+pub fn aid_of_ledger(row: &TableReader) -> Result<i128, String> {
+    let aid = fen(row, "acct_mulaid_pay")?;
+    if !row.has(FAMILY_AID) || aid == 0 {
+        return Ok(aid);
+    }
+    // A join leaves the cell empty if it has not found the platform's row.
+    let rest = aid.abs() - fen(row, FAMILY_AID)?.abs();
+    if rest < 0 || row.text(FAMILY_AID).is_empty() {
+        return Err(row.invalid_cell_error(FAMILY_AID, &tr!("an amount from 0.00 up to acct_mulaid_pay")));
+    }
+    Ok(aid.signum() * rest)
+}
+
+/// True if the row has the flag of a refund. Platforms give it to the cancelled settlement, too.
+pub fn has_refund_flag(row: &TableReader) -> Result<bool, String> {
+    row.flag("refd_setl_flag")
+}

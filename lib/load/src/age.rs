@@ -1,0 +1,121 @@
+//! Keeps an old file from undoing what has happened since. The ledger knows the time of each office's last export of each
+//! table (rule `person-export`).
+
+use crate::agency::{Agency, describe_refusal};
+use crate::table::Table;
+use client::v1::transaction::Call;
+use client::v1::{ExportTable, ReportExport};
+use client::{Outcome, Reason};
+use ledger::level;
+use ledger::limits::MAX_EXPORT_AGE_MS;
+use runtime::{CliError, Exit};
+use std::time::{Duration, SystemTime};
+
+/// The length of the digest of a file, in hexadecimal digits.
+const DIGEST_DIGITS: usize = 32;
+/// The time within which the parts of one export are written, if only their files tell it. They may be loaded in any order.
+const PARTS_SPREAD: Duration = Duration::from_hours(1);
+
+/// A file, as an export of one of the tables whose times the ledger keeps.
+pub(crate) struct Export<'a> {
+    pub file: &'a Table,
+    pub table: ExportTable,
+    pub agency: &'a Agency,
+}
+
+impl Export<'_> {
+    /// Fails if the file is older than the agency's last export, or is a daily export of persons that was loaded before. A
+    /// file that `only_adds` persons may be as old as rejected rows.
+    pub async fn check_age(&self, only_adds: bool) -> Result<(), CliError> {
+        if !self.is_tracked() {
+            return Ok(());
+        }
+        let refusal = if !only_adds && !self.is_remainder() && self.is_overtaken().await? {
+            Some(Reason::EffectiveInPast)
+        } else {
+            self.refusal_of(self.own_report()?).await?
+        };
+        let path = self.file.path.display();
+        match refusal {
+            Some(Reason::EffectiveInPast) => {
+                let message = tr!("{} is older than your last export; nothing was sent", path);
+                Err(CliError::new(Exit::Differs, message)
+                    .because(tr!("its rows would undo later changes"))
+                    .next(tr!(
+                        "export the table again, and load the parts of an export in the order of their times"
+                    )))
+            }
+            // A part of an export may stay the same for days, while bindings enrol some of its persons.
+            Some(Reason::ExportReplaced) if !only_adds => {
+                let message =
+                    tr!("a file with the same contents as {} was loaded before; nothing was sent", path);
+                Err(CliError::new(Exit::Differs, message)
+                    .because(tr!("the ledger has changed since, and this file would undo that"))
+                    .next(tr!(
+                        "export the persons again. If a new export can equal an old one, give it the column exported_at, \
+                         with a time such as 2027-01-05 02:00:00"
+                    )))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Tells the ledger that the export has arrived. A file of which most is rejected does not count.
+    pub async fn report(&self, rejected_rows: u64) -> Result<(), CliError> {
+        if !self.is_tracked() || self.is_remainder() || rejected_rows * 2 > self.file.count() {
+            return Ok(());
+        }
+        match self.agency.submit(vec![(0, self.own_report()?)]).await?.pop() {
+            // An outdated file has undone nothing, and the ledger keeps the time of the newer one.
+            Some((_, Err(refused)))
+                if !matches!(refused.reason, Reason::EffectiveInPast | Reason::ExportReplaced) =>
+            {
+                Err(CliError::new(Exit::Refused, describe_refusal(&refused)))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn is_tracked(&self) -> bool {
+        self.agency.has_level(if self.table == ExportTable::Persons {
+            level::EXPORT_REPORTS
+        } else {
+            level::EXPORT_TABLES
+        })
+    }
+
+    /// True for rejected rows and conflicts. They come from an earlier export, and say nothing of all its other rows.
+    fn is_remainder(&self) -> bool {
+        self.file.header().first_of(&["reject_reason", "accept"]).is_some()
+    }
+
+    /// True if an export that is later than any part of this one was loaded. The ledger itself allows for a remainder, so it is
+    /// asked about a time that is earlier by the difference.
+    async fn is_overtaken(&self) -> Result<bool, CliError> {
+        let spread = if self.file.header().has("exported_at") { Duration::ZERO } else { PARTS_SPREAD };
+        let earlier = self.file.exported_at() + spread - Duration::from_millis(MAX_EXPORT_AGE_MS);
+        Ok(self.refusal_of(self.report_of(earlier, None)).await? == Some(Reason::EffectiveInPast))
+    }
+
+    async fn refusal_of(&self, report: Call) -> Result<Option<Reason>, CliError> {
+        Ok(match self.agency.forecast(report).await? {
+            Outcome::Refused(refused) => Some(refused.reason),
+            _ => None,
+        })
+    }
+
+    fn own_report(&self) -> Result<Call, CliError> {
+        // Other tables return to earlier contents, as when a suspension ends. And all quiet days have the same empty file.
+        let has_digest = self.table == ExportTable::Persons
+            && self.agency.has_level(level::EXPORT_DIGESTS)
+            && self.file.count() > 0;
+        let digest =
+            if has_digest { Some(self.file.hash()?.to_hex()[..DIGEST_DIGITS].to_owned()) } else { None };
+        Ok(self.report_of(self.file.exported_at(), digest))
+    }
+
+    fn report_of(&self, time: SystemTime, digest: Option<String>) -> Call {
+        let written_at = Some(time.max(SystemTime::UNIX_EPOCH).into());
+        Call::ReportExport(ReportExport { written_at, digest, table: self.table.into(), failed: false })
+    }
+}

@@ -1,0 +1,42 @@
+//! Asks for a confirmation before one file takes the aid from many persons or institutions. A wrong column looks like that.
+
+use crate::table::Table;
+use runtime::{CliError, Exit};
+
+/// The number that any file may stop.
+const MIN_LIMIT: u64 = 10;
+
+/// The persons or institutions that a file would stop.
+pub(crate) struct Stops {
+    pub count: u64,
+    /// By default, a file may stop one in so many.
+    pub one_in: u64,
+    /// The number that the user has confirmed, with `--max-ended`.
+    pub confirmed: Option<u64>,
+}
+
+impl Stops {
+    /// Fails if they are more than was confirmed, or else than is plausible. `all` counts those that the ledger has, and `explain`
+    /// gets the limit.
+    pub async fn check(
+        self,
+        file: &Table,
+        all: impl Future<Output = Result<u64, CliError>>,
+        explain: impl FnOnce(u64) -> String,
+    ) -> Result<(), CliError> {
+        let limit = match self.confirmed {
+            Some(limit) => limit,
+            None if self.count <= MIN_LIMIT => MIN_LIMIT,
+            None => MIN_LIMIT.max(all.await? / self.one_in),
+        };
+        if self.count <= limit {
+            return Ok(());
+        }
+        Err(CliError::new(
+            Exit::Differs,
+            tr!("{} would stop or end too many at once; nothing was sent", file.path.display()),
+        )
+        .because(explain(limit))
+        .next(tr!("check these rows. If they are right, give --max-ended {ended}", self.count)))
+    }
+}

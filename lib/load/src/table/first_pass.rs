@@ -1,0 +1,147 @@
+//! The first pass over a table: adds up its amounts, and finds its time, its rounded numbers and its repeated keys.
+
+use super::rounding::{DocumentTally, Rounding, ZeroTally};
+use super::{Rows, Table};
+use crate::observer::Observer;
+use crate::sorter::ExternalSorter;
+use runtime::{CliError, Exit};
+use serde::{Deserialize, Serialize};
+use std::collections::HashMap;
+use std::time::{Duration, SystemTime};
+
+/// The time by which a file may be ahead of this machine. A later one would pass for the newest, however old its rows are.
+const MAX_AHEAD: Duration = Duration::from_hours(1);
+
+/// What a table says as a whole.
+#[derive(Default)]
+pub(super) struct Findings {
+    pub count: u64,
+    pub remarks: u64,
+    /// The sum of the amounts that can be read.
+    pub fen: i128,
+    /// The number of the other amounts, and the line of the first.
+    pub unreadable_amounts: Option<(u64, u64)>,
+    /// The oldest time in the column `exported_at`.
+    pub exported_at: Option<SystemTime>,
+    /// The rounding that the identity numbers have suffered.
+    pub rounding: Option<Rounding>,
+    /// The columns of other ids that a spreadsheet has rounded.
+    pub rounded_columns: Vec<&'static str>,
+    /// The lines whose key has another row. Of rows that agree, the first one is not among them.
+    pub repeats: HashMap<u64, Repeat>,
+}
+
+#[derive(Clone, Copy)]
+pub(super) enum Repeat {
+    /// The row is void or lower, and its key has a valid one.
+    Yields,
+    /// The row says the same as this line.
+    Agrees(u64),
+    Contradicts(u64),
+}
+
+/// A row as it is sorted. Of one key, the valid rows come first.
+#[derive(PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
+struct KeyedRow {
+    key: [u8; 16],
+    yields: bool,
+    line: u64,
+    /// The hash of its other cells.
+    content: u64,
+}
+
+impl Findings {
+    pub fn of(table: &Table, observer: &dyn Observer) -> Result<Findings, CliError> {
+        let mut findings = Findings::default();
+        let mut documents = DocumentTally::default();
+        let mut zeros: Vec<_> = table.rows()?.id_columns().map(|name| (name, ZeroTally::default())).collect();
+        let mut sorter = ExternalSorter::beside(&table.path);
+        let mut newest = None;
+        let mut skipped = 0;
+
+        let mut rows = table.rows()?;
+        let mut progress = observer.begin_pass(tr!("checking"), None);
+        while rows.advance()? {
+            findings.count += 1;
+            progress.set(findings.count);
+            let exported_at = rows.exported_at().map_err(|cause| table.read_error(cause))?;
+            findings.exported_at = findings.exported_at.into_iter().chain(exported_at).min();
+            newest = newest.max(exported_at);
+            match rows.amount() {
+                Some(fen) => findings.fen += i128::from(fen),
+                None => findings.unreadable_amounts.get_or_insert((0, rows.line())).0 += 1,
+            }
+            rows.documents().for_each(|document| documents.add(rows.line(), &document));
+            zeros.iter_mut().for_each(|(name, tally)| tally.add(rows.raw(name)));
+
+            if rows.is_skipped_as_void() {
+                skipped += 1;
+            } else if !table.kind.has_several_rows
+                && let Some(row) = KeyedRow::of(&rows)
+            {
+                sorter.add(row)?;
+            }
+        }
+        drop(progress);
+        if findings.count == 0 && !table.kind.may_be_empty {
+            return Err(table.read_error(tr!("it has the headings, but no row below them")));
+        }
+        if newest.unwrap_or(table.exported_at()) > host::clock::time_of_day() + MAX_AHEAD {
+            let message = tr!("the time of {} lies in the future; nothing was sent", table.path.display());
+            return Err(CliError::new(Exit::Differs, message).next(tr!("correct exported_at, or the clock")));
+        }
+
+        findings.remarks = rows.skipped();
+        findings.rounding = documents.rounding();
+        findings.rounded_columns =
+            zeros.into_iter().filter(|(_, tally)| tally.is_rounded()).map(|(name, _)| name).collect();
+        findings.repeats = find_repeats(sorter)?;
+        if let Some(warning) = documents.warning(table.options.odd_numbers) {
+            observer.warning(&warning);
+        }
+        skipped += findings.repeats.values().filter(|repeat| matches!(repeat, Repeat::Yields)).count();
+        if skipped > 0 || findings.remarks > 0 {
+            observer.notice(&tr!(
+                "skipped rows: {void} void, {remarks} with totals, notes or headings",
+                skipped,
+                findings.remarks
+            ));
+        }
+        Ok(findings)
+    }
+}
+
+impl KeyedRow {
+    /// None if the key cannot be read.
+    fn of(rows: &Rows) -> Option<KeyedRow> {
+        Some(KeyedRow {
+            key: rows.key_hash()?,
+            yields: rows.yields(),
+            line: rows.line(),
+            content: rows.content_hash(),
+        })
+    }
+}
+
+fn find_repeats(sorter: ExternalSorter<KeyedRow>) -> Result<HashMap<u64, Repeat>, CliError> {
+    let mut repeats = HashMap::new();
+    let mut sorted = sorter.into_sorted()?;
+    while let Some(first) = sorted.next().transpose()? {
+        let mut agreeing = Vec::new();
+        let mut contradicting = None;
+        while let Some(row) = sorted.next_if(|row| row.key == first.key)? {
+            if row.yields && !first.yields {
+                repeats.insert(row.line, Repeat::Yields);
+            } else if row.content == first.content {
+                agreeing.push(row.line);
+            } else {
+                contradicting.get_or_insert(row.line);
+                repeats.insert(row.line, Repeat::Contradicts(first.line));
+            }
+        }
+        let repeat = contradicting.map_or(Repeat::Agrees(first.line), Repeat::Contradicts);
+        repeats
+            .extend(agreeing.into_iter().chain(contradicting.map(|_| first.line)).map(|line| (line, repeat)));
+    }
+    Ok(repeats)
+}

@@ -1,0 +1,71 @@
+//! Refuses a column that is not read, although it may change what the rows mean: that a binding has ended, that somebody has
+//! died, or that a part of the quota is used.
+
+use encoding_rs::GB18030;
+use spreadsheet::sheet::{Column, ColumnType};
+use spreadsheet::{TableReader, is_remark_heading};
+
+/// The words for a status, a validity or an end. An underscore stands for the edge of a word.
+const END_WORDS: &[&str] = &[
+    "状态", "有效", "无效", "失效", "作废", "停用", "暂停", "停保", "停止", "启用", "中止", "终止", "解除",
+    "解绑", "注销", "吊销", "撤销", "取消", "冲正", "删除", "结束", "截止", "到期", "死亡", "status", "stas",
+    "_state_", "valid", "vali_", "void", "active", "enabled", "disabled", "closed", "stop", "suspen",
+    "terminat", "cancel", "revok", "revers", "releas", "delet", "expir", "_end_", "_ended", "enddate",
+    "endtime", "until", "death", "died", "deceased",
+];
+
+/// `columns` are all that the kind of table reads.
+pub(super) fn check_unread(header: &TableReader, columns: &[Column]) -> Result<(), String> {
+    let lacking = || columns.iter().filter(|column| !header.has(column.en));
+    for heading in header.unread_headings() {
+        // A file with hardly any Chinese is valid in both encodings.
+        let as_gbk = GB18030.decode(heading.as_bytes()).0;
+        let as_utf8 = String::from_utf8_lossy(&GB18030.encode(heading).0).into_owned();
+        if let Some(column) =
+            lacking().find(|column| column.has_heading(&as_gbk) || column.has_heading(&as_utf8))
+        {
+            return Err(tr!(
+                "the heading {heading:?} is in another encoding. Name it {name}, or save the file as UTF-8",
+                heading,
+                column.en
+            ));
+        }
+
+        let words = format!("_{}_", heading.to_lowercase().replace([' ', '-', '.'], "_"));
+        let has_any = |clues: &[&str]| {
+            clues.iter().any(|clue| words.contains(clue) || heading.replace(' ', "").contains(clue))
+        };
+        // Beside a code, a column may have its name.
+        let code = heading.strip_suffix("名称").or_else(|| words.strip_suffix("_name_"));
+        if is_remark_heading(heading)
+            || code.is_some_and(|code| header.columns().any(|column| column.has_heading(code)))
+        {
+            continue;
+        }
+        if let Some(column) = lacking().find(|column| has_any(column.clues)) {
+            return Err(tr!(
+                "the column {heading:?} is not known. Name it {name} if it means that, and remove it otherwise",
+                heading,
+                column.en
+            ));
+        }
+        if let Some(column) =
+            header.columns().find(|column| column.kind == ColumnType::Money && has_any(column.clues))
+        {
+            return Err(tr!(
+                "the column {heading:?} is not read, and may have another amount than {other:?}. Export only the amount that \
+                 counts",
+                heading,
+                header.heading(column.en)
+            ));
+        }
+        if has_any(END_WORDS) {
+            return Err(tr!(
+                "the column {heading:?} is not read, and may say that rows have ended. Export the file without it, and let \
+                 the query leave such rows out, or give them their status",
+                heading
+            ));
+        }
+    }
+    Ok(())
+}
