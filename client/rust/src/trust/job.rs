@@ -2,7 +2,7 @@
 
 use super::segment::{digits, is_person};
 use proto::v1::transaction::Call;
-use proto::v1::{CreditKind, DebitReason};
+use proto::v1::{CreditKind, DebitReason, ExportTable};
 use std::fmt;
 
 /// The maximum length of a person in the name of a job.
@@ -94,6 +94,7 @@ impl Job {
         match (self, call) {
             (Job::Gateway(_) | Job::Staff { .. } | Job::Desk(_), _) => true,
             (Job::Bridge(_), Call::DebitAccount(debit)) => debit.reason() == DebitReason::Returned,
+            (Job::Bridge(_), Call::ReportExport(report)) => report.table() == ExportTable::Book,
             (Job::Bridge(_), call) => matches!(
                 call,
                 Call::FundApplication(_)
