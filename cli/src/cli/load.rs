@@ -3,6 +3,7 @@
 
 mod conflicts;
 mod daily;
+mod report;
 mod update;
 
 use super::interrupted;
@@ -11,14 +12,11 @@ use crate::person_key::{self, KeyArgs, OddNumberArgs};
 use crate::progress::Terminal;
 use crate::remote::scope::ScopeArgs;
 use client::trust::Purpose;
-use comfy_table::Cell;
 use gateway::PersonKey;
 use load::{Agency, BalanceRow, BindingRow, InstitutionRow, PersonRow};
-use load::{LoadOptions, LoadReport, LoadRow, LoadTally, ReadRow, RowSum, Table, TableOptions, kinds};
+use load::{LoadOptions, LoadRow, ReadRow, Table, TableOptions, kinds};
 use operator::connect::{Nodes, connect};
-use operator::show::{self, Output};
-use serde_json::{Value, json};
-use spreadsheet::sheet::ColumnType;
+use operator::show::Output;
 use spreadsheet::{read_error, yuan};
 use std::fs::{File, TryLockError};
 use std::path::{Path, PathBuf};
@@ -168,7 +166,10 @@ impl LoadArgs {
         let more_columns = options.ids_out.iter().map(|_| kinds::PERSON_NUMBER).collect();
         let reading = TableOptions { key, odd_numbers: self.odd_numbers.choice(), more_columns };
         let table = Table::open(&self.file, R::KIND, reading, &Terminal)?;
-        table.rows()?.check_person_key()?;
+        // Only a day without changes has an empty export.
+        if table.count() == 0 && !R::KIND.has_several_rows {
+            return Err(table.read_error(tr!("it has the headings, but no row below them")));
+        }
         table.check_control_totals(self.count, options.sum)?;
         table.check_not_cut()?;
         if let Some(path) = &options.ids_out {
@@ -248,26 +249,7 @@ async fn load<R: LoadRow>(args: &LoadArgs, options: Options) -> Result<Exit, Cli
         }
         None => load::dry_run::<R>(&table, args.rejects.as_deref(), &Terminal)?,
     };
-    Ok(show_report(args, &table, &report))
-}
-
-/// Prints the report, and returns the exit code that follows from it.
-fn show_report(args: &LoadArgs, table: &Table, report: &LoadReport) -> Exit {
-    let counts = count_lines(&report.tally, table.remarks(), args.check);
-    match args.output {
-        Output::Json => show::line(report_json(report, &counts)),
-        Output::Table => {
-            if args.check {
-                show::line(tr!("{} was only checked: nothing was sent", args.file.display()));
-            }
-            print_report(
-                report,
-                &counts,
-                table.header().columns().any(|column| column.kind == ColumnType::Money),
-            );
-        }
-    }
-    if report.tally.rejected.rows > 0 { Exit::Refused } else { Exit::Done }
+    Ok(report::show_load(args, &table, &report))
 }
 
 /// Connects as the agency, and refuses a key that the ledger does not have.
@@ -280,73 +262,4 @@ async fn connect_agency(args: &LoadArgs, key: Option<&PersonKey>) -> Result<Agen
         person_key::check(key, &client.acting_as(scope.caller()).within(args.deadline)).await?;
     }
     Agency::new(&client, scope, &info, args.deadline).await
-}
-
-/// A line of the report.
-struct CountLine {
-    /// Its key in JSON.
-    key: &'static str,
-    /// Its label in the table.
-    label: String,
-    sum: RowSum,
-}
-
-/// The lines of the report. After a check, the loaded rows are those that can be read.
-fn count_lines(tally: &LoadTally, remarks: u64, is_check: bool) -> Vec<CountLine> {
-    let line = |key, label, sum| CountLine { key, label, sum };
-    let mut lines = vec![line("file", tr!("in the file"), tally.all())];
-    if is_check {
-        lines.push(line("readable", tr!("can be read"), tally.loaded));
-    } else {
-        lines.push(line("loaded", tr!("loaded"), tally.loaded));
-        lines.push(line("already", tr!("already in the ledger"), tally.there));
-        lines.push(line("zero", tr!("zero, nothing to book"), tally.zero));
-    }
-    lines.push(line("skipped", tr!("skipped: void or repeated"), tally.skipped));
-    lines.push(line("rejected", tr!("rejected"), tally.rejected));
-    lines.push(line("remarks", remarks_label(), RowSum { rows: remarks, fen: 0 }));
-    lines
-}
-
-fn remarks_label() -> String {
-    tr!("besides: totals, notes and headings")
-}
-
-fn report_json(report: &LoadReport, counts: &[CountLine]) -> Value {
-    let rejects = report.rejects.as_deref().map(Path::to_string_lossy);
-    let mut object = json!({ "partly": report.tally.partly, "rejects": rejects });
-    for CountLine { key, sum, .. } in counts {
-        object[*key] = json!({ "rows": sum.rows, "amount": yuan::text(sum.fen) });
-    }
-    object
-}
-
-fn print_report(report: &LoadReport, counts: &[CountLine], has_amounts: bool) {
-    let columns = if has_amounts { 3 } else { 2 };
-    let mut table = show::bare_table();
-    table.add_row(
-        [Cell::new(""), show::number(tr!("ROWS")), show::number(tr!("YUAN"))].into_iter().take(columns),
-    );
-    for CountLine { key, label, sum } in counts {
-        if !["zero", "skipped", "remarks"].contains(key) || sum.rows > 0 {
-            let cells =
-                [Cell::new(label), show::number(sum.rows), show::number(yuan::format_grouped(sum.fen))];
-            table.add_row(cells.into_iter().take(columns));
-        }
-    }
-    show::line(show::render(&table));
-    print_rejects(report.tally.partly, report.rejects.as_deref());
-}
-
-/// Prints how many rejected rows are in the ledger in part, and where all of them are.
-fn print_rejects(partly: u64, rejects: Option<&Path>) {
-    if partly > 0 {
-        show::line(tr!("{} of the rejected rows are in the ledger in part, as their reasons say", partly));
-    }
-    if let Some(path) = rejects {
-        show::next_step(tr!(
-            "{} has the rejected rows with their reasons: correct it, and load it",
-            path.display()
-        ));
-    }
 }

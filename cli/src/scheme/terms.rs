@@ -19,6 +19,7 @@ const TERMS: Kind<'_> = Kind {
     ],
     key: &[&["area"]],
     required: &[&["from"], &["floor"], &["here"], &["elsewhere"], &["premiums"], &["late"]],
+    ..Kind::PLAIN
 };
 
 /// Reads a file as transactions.

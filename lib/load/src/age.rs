@@ -25,12 +25,12 @@ pub(crate) struct Export<'a> {
 
 impl Export<'_> {
     /// Fails if the file is older than the agency's last export, or is a daily export of persons that was loaded before. A
-    /// file that `only_adds` persons may be as old as rejected rows.
+    /// file that `only_adds` persons may be as old as conflicts.
     pub async fn check_age(&self, only_adds: bool) -> Result<(), CliError> {
         if !self.is_tracked() {
             return Ok(());
         }
-        let refusal = if !only_adds && !self.is_remainder() && self.is_overtaken().await? {
+        let refusal = if !only_adds && !self.may_be_late() && self.is_overtaken().await? {
             Some(Reason::EffectiveInPast)
         } else {
             self.refusal_of(self.own_report()?).await?
@@ -60,10 +60,24 @@ impl Export<'_> {
         }
     }
 
-    /// Tells the ledger that the export has arrived. A file of which most is rejected does not count.
-    pub async fn report(&self, rejected_rows: u64) -> Result<(), CliError> {
-        if !self.is_tracked() || self.is_remainder() || rejected_rows * 2 > self.file.count() {
-            return Ok(());
+    /// Tells the ledger that the export has arrived, or returns the reason why the file does not count as one.
+    pub async fn report(&self, rejected: u64) -> Result<Option<String>, CliError> {
+        let rows = self.file.count();
+        let has_statuses = match self.table {
+            ExportTable::Persons => ["status", "died_on"].iter().any(|name| self.file.has_values(name)),
+            ExportTable::Institutions => {
+                ["status", "vali_flag"].iter().any(|name| self.file.has_values(name))
+            }
+            _ => true,
+        };
+        if self.is_remainder() {
+            return Ok(None);
+        } else if rejected * 2 > rows {
+            return Ok(Some(tr!("{rejected} of {rows} rows were rejected", rejected, rows)));
+        } else if rows > 0 && !has_statuses {
+            return Ok(Some(tr!("no row has a status, so the file can stop nobody")));
+        } else if !self.is_tracked() {
+            return Ok(None);
         }
         match self.agency.submit(vec![(0, self.own_report()?)]).await?.pop() {
             // An outdated file has undone nothing, and the ledger keeps the time of the newer one.
@@ -72,7 +86,7 @@ impl Export<'_> {
             {
                 Err(CliError::new(Exit::Refused, describe_refusal(&refused)))
             }
-            _ => Ok(()),
+            _ => Ok(None),
         }
     }
 
@@ -87,6 +101,13 @@ impl Export<'_> {
     /// True for rejected rows and conflicts. They come from an earlier export, and say nothing of all its other rows.
     fn is_remainder(&self) -> bool {
         self.file.header().first_of(&["reject_reason", "accept"]).is_some()
+    }
+
+    /// True for a remainder that may follow a later export: conflicts, which another office passes on, and the rows of a first
+    /// load, which only add. Corrected rows of a daily export would undo what the later one has said.
+    fn may_be_late(&self) -> bool {
+        let is_daily = matches!(self.table, ExportTable::Persons | ExportTable::Institutions);
+        self.file.header().has("accept") || self.is_remainder() && !is_daily
     }
 
     /// True if an export that is later than any part of this one was loaded. The ledger itself allows for a remainder, so it is

@@ -1,13 +1,14 @@
 //! A row of balances: a credit whose reference follows from the person.
 
 use crate::agency::{Agency, describe_refusal, run_concurrently};
-use crate::kinds::{self, PERSON, TableKind};
+use crate::kinds::{self, PERSON};
 use crate::row::{LoadRow, ReadRow, Verdict};
 use crate::table::{Rows, Table};
 use client::v1::transaction::Call;
 use client::{Reason, v1};
 use provinces::areas;
 use runtime::{CliError, Exit};
+use spreadsheet::Kind;
 use spreadsheet::yuan;
 use uuid::Uuid;
 
@@ -18,7 +19,7 @@ pub struct BalanceRow {
 }
 
 impl ReadRow for BalanceRow {
-    const KIND: &TableKind = &kinds::BALANCES;
+    const KIND: &Kind<'_> = &kinds::BALANCES;
 
     fn read(rows: &Rows) -> Result<BalanceRow, String> {
         Ok(BalanceRow { person: rows.person(PERSON)?, fen: rows.non_negative_fen(rows.filled("balance")?)? })

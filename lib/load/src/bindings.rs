@@ -1,13 +1,14 @@
 //! A row of bindings: a relation, and then its quota if it has one.
 
 use crate::agency::{Agency, describe_refusal, optional, run_concurrently};
-use crate::kinds::{self, BENEFICIARY, DONOR, TableKind};
+use crate::kinds::{self, BENEFICIARY, DONOR};
 use crate::row::{LoadRow, ReadRow, Verdict};
 use crate::table::Rows;
-use client::v1::hint::Kind;
+use client::v1::hint;
 use client::v1::transaction::Call;
 use client::{Kinship, Reason, Refused, v1};
 use runtime::CliError;
+use spreadsheet::Kind;
 use spreadsheet::text::parse_exported_day;
 use spreadsheet::yuan;
 use uuid::Uuid;
@@ -56,7 +57,7 @@ struct ImportedRelation {
 }
 
 impl ReadRow for BindingRow {
-    const KIND: &TableKind = &kinds::BINDINGS;
+    const KIND: &Kind<'_> = &kinds::BINDINGS;
 
     fn read(rows: &Rows) -> Result<BindingRow, String> {
         let donor = rows.person(DONOR)?;
@@ -254,7 +255,7 @@ impl BindingRow {
         refused: &Refused,
     ) -> Result<Result<ImportedRelation, String>, CliError> {
         let existing = match (refused.reason, refused.hint.as_ref().and_then(|hint| hint.kind.as_ref())) {
-            (Reason::RelationExists, Some(Kind::Earlier(earlier))) if !earlier.ids.is_empty() => {
+            (Reason::RelationExists, Some(hint::Kind::Earlier(earlier))) if !earlier.ids.is_empty() => {
                 optional(agency.reader().relation(&earlier.ids[0]).await)?
             }
             (Reason::NotPermitted, _) => {

@@ -1,7 +1,7 @@
 //! A row of institutions: a hospital or a pharmacy with its area, and whether it takes payments.
 
 use crate::agency::{Agency, describe_refusal, optional, run_concurrently};
-use crate::kinds::{self, INSTITUTION_AREAS, TableKind};
+use crate::kinds::{self, INSTITUTION_AREAS};
 use crate::row::{LoadRow, ReadRow, Verdict};
 use crate::stops::Stops;
 use crate::table::{Rows, Table};
@@ -9,6 +9,7 @@ use crate::update::read_area;
 use client::v1::transaction::Call;
 use client::{Reason, v1};
 use runtime::CliError;
+use spreadsheet::Kind;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow::{self, Break, Continue};
 use std::time::Duration;
@@ -40,7 +41,7 @@ pub struct InstitutionRow {
 }
 
 impl ReadRow for InstitutionRow {
-    const KIND: &TableKind = &kinds::INSTITUTIONS;
+    const KIND: &Kind<'_> = &kinds::INSTITUTIONS;
 
     fn read(rows: &Rows) -> Result<InstitutionRow, String> {
         let code = rows.read(

@@ -4,64 +4,36 @@ use spreadsheet::Kind;
 use spreadsheet::sheet::Column;
 use spreadsheet::sheet::ColumnType::{Day, Document, Id, Money, Words};
 
-/// A kind of table. Each may also have the columns [`COMMON`].
-#[derive(Clone, Copy, Debug)]
-pub struct TableKind {
-    pub layout: Kind<'static>,
-    /// True if a key has several rows by nature, which the command weighs together. Otherwise, they must agree.
-    pub has_several_rows: bool,
-    /// True if a void row says something, and is read. Otherwise, it is skipped.
-    pub reads_void_rows: bool,
-    /// Columns, each with the words by which a row yields to another one of its key, as a void row does.
-    pub yields_with: &'static [(&'static str, &'static [&'static str])],
-    /// True if a file may have only its headings.
-    pub may_be_empty: bool,
-}
-
-impl TableKind {
-    const fn of(layout: Kind<'static>) -> TableKind {
-        TableKind {
-            layout,
-            has_several_rows: false,
-            reads_void_rows: false,
-            yields_with: &[],
-            may_be_empty: false,
-        }
-    }
-}
-
 /// Declares kinds, and lists them for the test of the guards.
 macro_rules! kinds {
     ($($(#[$doc:meta])* $name:ident = $kind:expr;)*) => {
-        $($(#[$doc])* pub const $name: TableKind = $kind;)*
+        $($(#[$doc])* pub const $name: Kind<'_> = $kind;)*
         #[cfg(test)]
-        pub(crate) const ALL: &[(&str, TableKind)] = &[$((stringify!($name), $name)),*];
+        pub(crate) const ALL: &[(&str, Kind<'_>)] = &[$((stringify!($name), $name)),*];
     };
 }
 
 kinds! {
     /// The first load of persons.
-    PERSONS = TableKind {
+    PERSONS = Kind {
         yields_with: &[("insurance", SUPPLEMENTARY_INSURANCES), ("status", TERMINATED)],
-        ..TableKind::of(Kind { columns: PERSON_FACTS, key: &[PERSON.key()], required: &[&["insurance"], AREAS] })
+        columns: PERSON_FACTS,
+        key: &[&[PERSON.number, PERSON.id]],
+        required: &[&["insurance"], AREAS],
+        ..Kind::PLAIN
     };
     /// The daily export of persons, with a row for each insurance that a person has or had. It may be a file of conflicts.
-    EXPORT = TableKind {
+    EXPORT = Kind {
         has_several_rows: true,
-        may_be_empty: true,
-        ..TableKind::of(Kind {
-            columns: PERSON_FACTS,
-            key: &[PERSON.key()],
-            required: &[&["status", "area", "poolarea_no", "insuplc_admdvs", "insurance", "retired", "psn_type", "died_on"]],
-        })
+        columns: PERSON_FACTS,
+        key: &[&[PERSON.number, PERSON.id]],
+        required: &[&["status", "area", "poolarea_no", "insuplc_admdvs", "insurance", "retired", "psn_type", "died_on"]],
+        ..Kind::PLAIN
     };
     /// The rows of an export that the national agency decides.
-    CONFLICTS = TableKind {
-        layout: Kind { required: &[&["insurance"], &["area"], &["status"], &["accept"]], ..EXPORT.layout },
-        ..EXPORT
-    };
+    CONFLICTS = Kind { required: &[&["insurance"], &["area"], &["status"], &["accept"]], ..EXPORT };
     /// The opening balances of accounts.
-    BALANCES = TableKind::of(Kind {
+    BALANCES = Kind {
         columns: &[
             CERTNO,
             CERT_TYPE,
@@ -69,11 +41,12 @@ kinds! {
             Column::new("balance", Money, &["余额", "账户余额", "个人账户余额", "个账余额", "期初余额", "balc", "金额", "amount"])
                 .with_clues(&["余额", "balance", "balc"]),
         ],
-        key: &[PERSON.key()],
+        key: &[&[PERSON.number, PERSON.id]],
         required: &[&["balance"]],
-    });
+        ..Kind::PLAIN
+    };
     /// The relations in a province's book, with their quotas.
-    BINDINGS = TableKind::of(Kind {
+    BINDINGS = Kind {
         columns: &[
             Column::new(DONOR.number, Document, &["共济人证件号码"]),
             Column::new(DONOR.kind, Words, &["共济人证件类型"]),
@@ -88,126 +61,119 @@ kinds! {
                 Money,
                 &["额度", "共济额度", "剩余额度", "可用额度", "历史额度", "冻结金额", "冻结余额", "frozen", "金额", "amount"],
             )
-            .with_clues(&["额度", "quota", "已用", "已使用"]),
+            .with_clues(&["额度", "quota", "已用", "已使用", "金额", "支付", "支出", "amount", "_used"]),
             Column::new("freeze", Id, &["冻结流水号", "冻结编号", "冻结单号", "reference"]),
             Column::new("direct", Words, &["家庭共济", "是否家庭共济"]),
             Column::new("payment_max", Money, &["每笔上限"]).with_clues(&["每笔", "单笔", "单次", "payment"]),
             Column::new("month_max", Money, &["每月上限"]).with_clues(&["每月", "月度", "月限", "月上限", "month"]),
         ],
-        key: &[DONOR.key(), BENEFICIARY.key()],
+        key: &[&[DONOR.number, DONOR.id], &[BENEFICIARY.number, BENEFICIARY.id]],
         required: &[&["kinship"], &["since"]],
-    });
+        ..Kind::PLAIN
+    };
     /// The designated institutions. A void row stops one.
-    INSTITUTIONS = TableKind {
+    INSTITUTIONS = Kind {
         reads_void_rows: true,
-        ..TableKind::of(Kind {
-            columns: &[
-                Column { en: "institution", ..INSTITUTION },
-                AREA,
-                Column::new("fix_blng_admdvs", Words, &["定点归属医保区划", "所属医保区划"]),
-                DISTRICT,
-                STATUS,
-            ],
-            key: &[&["institution"]],
-            required: &[INSTITUTION_AREAS],
-        })
+        columns: &[
+            Column { en: "institution", ..INSTITUTION },
+            AREA,
+            Column::new("fix_blng_admdvs", Words, &["定点归属医保区划", "所属医保区划"]),
+            DISTRICT,
+            STATUS,
+        ],
+        key: &[&["institution"]],
+        required: &[INSTITUTION_AREAS],
+        ..Kind::PLAIN
     };
     /// A province's own accounts, for `accounts compare`. A second row of a person is a difference.
-    BOOK = TableKind {
+    BOOK = Kind {
         has_several_rows: true,
-        may_be_empty: true,
-        ..TableKind::of(Kind {
-            columns: &[
-                CERTNO,
-                CERT_TYPE,
-                PERSON_ID,
-                Column::new("amount", Money, &["金额"]),
-                Column::new("balance", Money, &["余额", "账户余额", "个人账户余额", "个账余额", "期初余额", "balc"]),
-                Column::new("frozen", Money, &["冻结金额", "冻结余额"]).with_clues(&["冻结金额", "冻结余额", "冻结额", "frozen_am"]),
-                Column::new("spent", Money, &["累计支出"]).with_clues(&["累计支出", "spent"]),
-            ],
-            key: &[PERSON.key()],
-            required: &[&["amount", "balance", "frozen"]],
-        })
+        columns: &[
+            CERTNO,
+            CERT_TYPE,
+            PERSON_ID,
+            Column::new("amount", Money, &["金额"]),
+            Column::new("balance", Money, &["余额", "账户余额", "个人账户余额", "个账余额", "期初余额", "balc"]),
+            Column::new("frozen", Money, &["冻结金额", "冻结余额"]).with_clues(&["冻结金额", "冻结余额", "冻结额", "frozen_am"]),
+            Column::new("spent", Money, &["累计支出"]).with_clues(&["累计支出", "spent"]),
+        ],
+        key: &[&[PERSON.number, PERSON.id]],
+        required: &[&["amount", "balance", "frozen"]],
+        ..Kind::PLAIN
     };
     /// The persons whose ids `person ids` prints. Each row gets its id, whatever the others say.
-    DOCUMENTS = TableKind {
+    DOCUMENTS = Kind {
         has_several_rows: true,
         reads_void_rows: true,
-        may_be_empty: true,
-        ..TableKind::of(Kind { columns: &[CERTNO, CERT_TYPE], key: &[&[PERSON.number]], required: &[] })
+        columns: &[CERTNO, CERT_TYPE],
+        key: &[&[PERSON.number]],
+        ..Kind::PLAIN
     };
     /// The rows of tills, for `reenter`. A void row was reversed, so a bill that is both valid and void is listed as in doubt.
-    TILL_ROWS = TableKind {
+    TILL_ROWS = Kind {
         has_several_rows: true,
         reads_void_rows: true,
-        may_be_empty: true,
-        ..TableKind::of(Kind {
-            columns: &[
-                SETTLEMENT,
-                ORIGINAL,
-                MESSAGE,
-                INSTITUTION,
-                AID,
-                FAMILY_AID,
-                REFUND_FLAG,
-                CERTNO,
-                CERT_TYPE,
-                PERSON_NUMBER,
-                Column::new("insutype", Id, &["险种类型", "险种"]),
-                Column::new("clr_type", Id, &["清算类别"]),
-                Column::new("clr_optins", Id, &["清算经办机构"]),
-                Column::new("setl_time", Day, &["结算时间"]),
-            ],
-            key: &[&["setl_id"]],
-            required: &[
-                &["fixmedins_code"], &["init_setl_id"], &["vali_flag"], &["medins_setl_id"], &["psn_no"], &[PERSON.kind],
-                &[PERSON.number], &["acct_mulaid_pay"], &["insutype"], &["clr_type"], &["clr_optins"], &["setl_time"],
-                &["exported_at"],
-            ],
-        })
+        columns: &[
+            SETTLEMENT,
+            ORIGINAL,
+            MESSAGE,
+            INSTITUTION,
+            AID,
+            FAMILY_AID,
+            REFUND_FLAG,
+            CERTNO,
+            CERT_TYPE,
+            PERSON_NUMBER,
+            Column::new("insutype", Id, &["险种类型", "险种"]),
+            Column::new("clr_type", Id, &["清算类别"]),
+            Column::new("clr_optins", Id, &["清算经办机构"]),
+            Column::new("setl_time", Day, &["结算时间"]),
+        ],
+        key: &[&["setl_id"]],
+        required: &[
+            &["fixmedins_code"], &["init_setl_id"], &["vali_flag"], &["medins_setl_id"], &["psn_no"], &[PERSON.kind],
+            &[PERSON.number], &["acct_mulaid_pay"], &["insutype"], &["clr_type"], &["clr_optins"], &["setl_time"],
+            &["exported_at"],
+        ],
+        ..Kind::PLAIN
     };
     /// The other side's payments and refunds, for `reconcile`. A bill may be refunded in parts, and be paid again.
-    SETTLEMENTS = TableKind {
+    SETTLEMENTS = Kind {
         has_several_rows: true,
-        may_be_empty: true,
-        ..TableKind::of(Kind {
-            columns: &[
-                SETTLEMENT,
-                MESSAGE,
-                Column::new("msgid", Id, &["发送方报文ID", "报文ID", "交易流水号"]),
-                Column::new("reference", Id, &["机构流水号", "流水号"]),
-                Column::new("bill", Id, &["单据号", "账单号"]),
-                ORIGINAL,
-                INSTITUTION,
-                Column::new("psn_part_amt", Money, &["个人负担总金额", "个人负担金额", "个人负担"]),
-                Column::new("acct_pay", Money, &["个人账户支出", "个人账户支付", "个人账户支付金额"]),
-                AID,
-                Column::new("psn_cash_pay", Money, &["个人现金支出", "个人现金支付", "现金支付", "现金支付金额"]),
-                Column::new("medfee_sumamt", Money, &["医疗费总额"]),
-                FAMILY_AID,
-                REFUND_FLAG,
-            ],
-            key: &[&["setl_id", "medins_setl_id", "msgid", "reference", "bill"]],
-            required: &[&["psn_part_amt"], &["acct_pay"], &["acct_mulaid_pay"], &["psn_cash_pay"]],
-        })
+        columns: &[
+            SETTLEMENT,
+            MESSAGE,
+            Column::new("msgid", Id, &["发送方报文ID", "报文ID", "交易流水号"]),
+            Column::new("reference", Id, &["机构流水号", "流水号"]),
+            Column::new("bill", Id, &["单据号", "账单号"]),
+            ORIGINAL,
+            INSTITUTION,
+            Column::new("psn_part_amt", Money, &["个人负担总金额", "个人负担金额", "个人负担"]),
+            Column::new("acct_pay", Money, &["个人账户支出", "个人账户支付", "个人账户支付金额"]),
+            AID,
+            Column::new("psn_cash_pay", Money, &["个人现金支出", "个人现金支付", "现金支付", "现金支付金额"]),
+            Column::new("medfee_sumamt", Money, &["医疗费总额"]),
+            FAMILY_AID,
+            REFUND_FLAG,
+        ],
+        key: &[&["setl_id", "medins_setl_id", "msgid", "reference", "bill"]],
+        required: &[&["psn_part_amt"], &["acct_pay"], &["acct_mulaid_pay"], &["psn_cash_pay"]],
+        ..Kind::PLAIN
     };
     /// The same, for `reconcile --aid-only`.
-    AID_OF_SETTLEMENTS = TableKind { layout: Kind { required: &[&["acct_mulaid_pay"]], ..SETTLEMENTS.layout }, ..SETTLEMENTS };
+    AID_OF_SETTLEMENTS = Kind { required: &[&["acct_mulaid_pay"]], ..SETTLEMENTS };
     /// The bills of the test patients, for `platform check`.
-    PLATFORM_BILLS = TableKind {
-        may_be_empty: true,
-        ..TableKind::of(Kind {
-            columns: &[
-                SETTLEMENT,
-                CERTNO,
-                Column::new("aid", Money, &[]).with_clues(&["aid_", "_aid"]),
-                Column::new("share", Money, &[]),
-                Column::new("unsent", Words, &[]),
-            ],
-            key: &[&["setl_id"], &[PERSON.number]],
-            required: &[&["share"], &["aid"], &["unsent"]],
-        })
+    PLATFORM_BILLS = Kind {
+        columns: &[
+            SETTLEMENT,
+            CERTNO,
+            Column::new("aid", Money, &[]).with_clues(&["aid_", "_aid"]),
+            Column::new("share", Money, &[]),
+            Column::new("unsent", Words, &[]),
+        ],
+        key: &[&["setl_id"], &[PERSON.number]],
+        required: &[&["share"], &["aid"], &["unsent"]],
+        ..Kind::PLAIN
     };
 }
 
@@ -219,31 +185,20 @@ pub const COMMON: &[Column] = &[
     Column::new("reject_reason", Words, &["未导入原因"]),
 ];
 
-/// The columns that name a person: by the id, or by the type and the number of an identity document.
+/// The columns that name a person: by the number and the type of an identity document, or by the id.
 #[derive(Clone, Copy, Debug)]
 pub struct PersonColumns {
-    pub id: &'static str,
-    pub kind: &'static str,
     pub number: &'static str,
-    key: &'static [&'static str],
+    pub kind: &'static str,
+    pub id: &'static str,
 }
 
-impl PersonColumns {
-    const fn new(names: &'static [&'static str; 3]) -> PersonColumns {
-        let [number, id, kind] = *names;
-        PersonColumns { id, kind, number, key: names.split_at(2).0 }
-    }
-
-    pub const fn key(self) -> &'static [&'static str] {
-        self.key
-    }
-}
-
-pub const PERSON: PersonColumns = PersonColumns::new(&["certno", "person", "cert_type"]);
-pub const DONOR: PersonColumns = PersonColumns::new(&["donor_certno", "donor", "donor_cert_type"]);
+pub const PERSON: PersonColumns = PersonColumns { number: "certno", kind: "cert_type", id: "person" };
+pub const DONOR: PersonColumns =
+    PersonColumns { number: "donor_certno", kind: "donor_cert_type", id: "donor" };
 pub const BENEFICIARY: PersonColumns =
-    PersonColumns::new(&["beneficiary_certno", "beneficiary", "beneficiary_cert_type"]);
-pub const FORMER: PersonColumns = PersonColumns::new(&["former_certno", "", "former_cert_type"]);
+    PersonColumns { number: "beneficiary_certno", kind: "beneficiary_cert_type", id: "beneficiary" };
+pub const FORMER: PersonColumns = PersonColumns { number: "former_certno", kind: "former_cert_type", id: "" };
 
 /// The columns with the area of a person or of an institution. The last ones often have a district.
 pub const AREAS: &[&str] = &["area", "poolarea_no", "insuplc_admdvs"];
@@ -285,7 +240,7 @@ const PERSON_FACTS: &[Column] = &[
     Column::new("retired", Words, &["是否退休", "退休", "退休标志"]),
     Column::new("psn_type", Words, &["人员类别", "人员类型"]),
     Column::new("died_on", Day, &["死亡日期", "死亡时间", "death_date"])
-        .with_clues(&["死亡", "death", "died", "deceased"]),
+        .with_clues(&["死亡", "去世", "身故", "death", "died", "deceased"]),
     Column::new(FORMER.number, Document, &["原证件号码", "曾用证件号码"]).with_clues(&[
         "原证件号",
         "旧证件号",
@@ -305,7 +260,7 @@ const AREA: Column = Column::new("area", Words, &["统筹区", "统筹区代码"
 const DISTRICT: Column =
     Column::new("insuplc_admdvs", Words, &["参保地", "参保地医保区划", "医保区划", "insu_admdvs"]);
 const STATUS: Column = Column::new("status", Words, &["状态", "参保状态", "人员参保状态", "psn_insu_stas"])
-    .with_clues(&["状态", "status", "stas"]);
+    .with_clues(&["状态", "情况", "status", "stas", "aac008"]);
 
 const INSTITUTION: Column = Column::new(
     "fixmedins_code",

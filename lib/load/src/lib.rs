@@ -82,6 +82,8 @@ pub struct LoadReport {
     pub tally: LoadTally,
     /// The file with the rejected rows, if there are any.
     pub rejects: Option<PathBuf>,
+    /// The reason why the file does not count as an export.
+    pub not_counted: Option<String>,
 }
 
 /// Loads a file that was checked, or resumes an unfinished load of it. Stops sending when `interrupted` completes.
@@ -117,9 +119,10 @@ pub async fn run<R: LoadRow>(
             reasons.take(rows.line())
         })?;
     }
-    Export { file: table, table: R::TABLE, agency: &agency }.report(progress.tally.rejected.rows).await?;
+    let not_counted =
+        Export { file: table, table: R::TABLE, agency: &agency }.report(progress.tally.rejected.rows).await?;
     progress.finish()?;
-    Ok(LoadReport { tally: progress.tally, rejects })
+    Ok(LoadReport { tally: progress.tally, rejects, not_counted })
 }
 
 /// Sends nothing, and writes the rows that cannot be read to `rejects`. The other rows count as loaded.
@@ -139,7 +142,7 @@ pub fn dry_run<R: ReadRow>(
         tally.count(&verdict, rows.amount().unwrap_or_default());
         Ok(row.err())
     })?;
-    Ok(LoadReport { tally, rejects })
+    Ok(LoadReport { tally, rejects, not_counted: None })
 }
 
 /// Adds to an error how far the load has come, and how to resume it.

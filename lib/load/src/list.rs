@@ -33,7 +33,7 @@ pub fn for_each<E: From<CliError>>(
 ) -> Result<(), E> {
     let unreadable = |cause| read_error(name, cause);
     let is_workbook = sheet_names(&input).map_err(unreadable)?.is_some();
-    if carried.is_empty() && !is_workbook && has_header(&input, &DOCUMENTS.layout) == Ok(false) {
+    if carried.is_empty() && !is_workbook && has_header(&input, &DOCUMENTS) == Ok(false) {
         let text = read_to_string(input).map_err(|error| unreadable(error.to_string()))?;
         return read_lines(&text, odd_numbers, observer).try_for_each(visit);
     }
@@ -57,7 +57,6 @@ pub fn for_each<E: From<CliError>>(
 
 fn carried_column(heading: &str) -> Column {
     let known = DOCUMENTS
-        .layout
         .columns
         .iter()
         .chain(COMMON)

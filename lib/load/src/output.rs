@@ -4,13 +4,19 @@ use crate::kinds::PERSON;
 use crate::observer::Observer;
 use crate::row::ReadRow;
 use crate::sorter::ExternalSorter;
-use crate::table::rejects::RejectsWriter;
 use crate::table::{Rows, Table};
 use files::{PartialFile, with_suffix, write_error};
 use identity::OddNumbers;
+use prost_types::Timestamp;
 use runtime::CliError;
-use spreadsheet::sheet::PlainCsvWriter;
+use spreadsheet::RawCell;
+use spreadsheet::sheet::{BYTE_ORDER_MARK, Column, ColumnType, PlainCsvWriter};
 use std::path::{Path, PathBuf};
+use std::time::SystemTime;
+
+/// The headings that the rejected rows get. The last one is added only if they have no such column.
+const ADDED_HEADINGS: [&str; 3] =
+    ["原行号 source line", "未导入原因 reject reason", "原导出时间 exported at"];
 
 /// The error for a file that is not overwritten.
 pub fn name_taken(path: &Path) -> CliError {
@@ -18,7 +24,7 @@ pub fn name_taken(path: &Path) -> CliError {
         .next(tr!("move it away, or give another name"))
 }
 
-/// Copies the rows for which `reason` returns one, to the `given` path or beside the table. Returns the path, if there are
+/// Copies the rows for which `reason` returns one into a csv file, to the `given` path or beside the table. Returns the path, if there are
 /// any such rows.
 pub fn write_rejects(
     table: &Table,
@@ -28,25 +34,42 @@ pub fn write_rejects(
 ) -> Result<Option<PathBuf>, CliError> {
     let first_choice = given.map_or_else(|| rejects_name(table, 1), Path::to_owned);
     let mut rows = table.rows()?;
-    let mut writer = None;
+    let mut file = None;
+    // The columns of an earlier load are replaced. The time of the export stays, because a correction gives the file a new one.
+    let is_kept = |position: &usize| {
+        rows.column_at(*position).is_none_or(|column| !["source_line", "reject_reason"].contains(&column.en))
+    };
+    let kept: Vec<usize> = (0..rows.headings().len()).filter(is_kept).collect();
+    let width = kept.len() + ADDED_HEADINGS.len() - usize::from(rows.has("exported_at"));
+    let csv_line = |rows: &Rows, cells: &[&str], added: [&str; 3]| {
+        let cell =
+            |position: &usize| protect_cell(rows.column_at(*position), cells.get(*position).unwrap_or(&""));
+        let cells = kept.iter().map(cell).chain(added.map(str::to_owned)).take(width);
+        cells.map(|cell| format!("\"{}\"", cell.replace('"', "\"\""))).collect::<Vec<_>>().join(",") + "\r\n"
+    };
+    let exported_at = format_time(table.exported_at());
     let mut progress = observer.begin_pass(tr!("copying rejected rows"), Some(table.count()));
     let mut count = 0;
     while rows.advance()? {
         count += 1;
         progress.set(count);
         let Some(reason) = reason(&rows)? else { continue };
-        let writer = match &mut writer {
-            Some(writer) => writer,
+        let file = match &mut file {
+            Some(file) => file,
             None => {
-                let file = PartialFile::create(with_suffix(&first_choice, ".part"))?;
-                writer.insert(RejectsWriter::new(file, &rows)?)
+                let file = file.insert(PartialFile::create(with_suffix(&first_choice, ".part"))?);
+                let headings: Vec<&str> = rows.headings().iter().map(String::as_str).collect();
+                file.write(
+                    &[BYTE_ORDER_MARK, csv_line(&rows, &headings, ADDED_HEADINGS).as_bytes()].concat(),
+                )?;
+                file
             }
         };
-        writer.add(&rows, &reason)?;
+        let cells: Vec<&str> = rows.row().iter().collect();
+        file.write(csv_line(&rows, &cells, [&rows.line().to_string(), &reason, &exported_at]).as_bytes())?;
     }
 
-    let Some(writer) = writer else { return Ok(None) };
-    let file = writer.finish()?;
+    let Some(file) = file else { return Ok(None) };
     let path = match given {
         Some(given) => file.persist_as_any([given.to_owned()])?,
         // Somebody may have corrected an earlier file of rejects, so it is never replaced.
@@ -55,14 +78,38 @@ pub fn write_rejects(
     path.map(Some).ok_or_else(|| name_taken(&first_choice))
 }
 
+/// A cell in a form that a spreadsheet neither rounds nor calculates. Amounts stay numbers, so that people can add them up.
+fn protect_cell(column: Option<&Column>, content: &str) -> String {
+    let cell = RawCell::new(content);
+    let text = cell.text();
+    match column.map(|column| column.kind) {
+        // What a workbook has shown to be wrong must not pass once it is a text.
+        Some(ColumnType::Money) if cell.is_merged() => format!("#{text}?"),
+        Some(ColumnType::Id | ColumnType::Document)
+            if cell.is_mangled() && !RawCell::new(text).is_mangled() =>
+        {
+            format!("#{text}?")
+        }
+        Some(ColumnType::Money) if spreadsheet::yuan::parse(text).is_some() => text.to_owned(),
+        _ if text.is_ascii() && text.starts_with(|first: char| first.is_ascii_digit()) => format!("{text}\t"),
+        _ if text.starts_with(['=', '+', '-', '@']) => format!("'{text}"),
+        _ => text.to_owned(),
+    }
+}
+
+/// A time in a form that spreadsheets leave alone.
+pub fn format_time(time: SystemTime) -> String {
+    let time = Timestamp::from(time);
+    // The ledger keeps milliseconds.
+    Timestamp { nanos: time.nanos / 1_000_000 * 1_000_000, ..time }.to_string()
+}
+
 /// A name for the rejected rows: `persons.rejects.csv`, then `persons.rejects-2.csv`.
 fn rejects_name(table: &Table, number: u32) -> PathBuf {
     let stem = table.path.file_stem().unwrap_or_default().to_string_lossy();
     let stem = stem.split(".rejects").next().unwrap_or_default();
-    let own_extension = table.path.extension().map_or("csv".into(), |extension| extension.to_string_lossy());
-    let extension = if table.header().sheet().is_some() { "xlsx".into() } else { own_extension };
     let number = if number == 1 { String::new() } else { format!("-{number}") };
-    table.path.with_file_name(format!("{stem}.rejects{number}.{extension}"))
+    table.path.with_file_name(format!("{stem}.rejects{number}.csv"))
 }
 
 /// Writes the identity document and the id of each person whose row can be read, as plain csv for a database.
@@ -111,9 +158,9 @@ fn first_lines<R: ReadRow>(table: &Table) -> Result<ExternalSorter<u64>, CliErro
         }
     }
     let mut lines = ExternalSorter::beside(&table.path);
-    let mut last = None;
-    persons.for_each(
-        |(person, line)| if last.replace(person) == Some(person) { Ok(()) } else { lines.add(line) },
-    )?;
+    let mut persons = persons.into_sorted()?;
+    while let Some(rows) = persons.next_group(|(person, _)| *person)? {
+        lines.add(rows[0].1)?;
+    }
     Ok(lines)
 }

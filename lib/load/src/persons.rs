@@ -1,7 +1,7 @@
 //! A row of persons: an enrolment, and then the status if it is not normal.
 
 use crate::agency::{Agency, Presence, describe_refusal, run_concurrently};
-use crate::kinds::{self, PERSON, TableKind};
+use crate::kinds::{self, PERSON};
 use crate::row::{LoadRow, ReadRow, Verdict};
 use crate::table::{Rows, Table};
 use crate::update::Facts;
@@ -9,6 +9,7 @@ use client::v1::transaction::Call;
 use client::{Insurance, InsuranceStatus as Status, Outcome, Reason, v1};
 use ledger::rules::insurer::Present;
 use runtime::CliError;
+use spreadsheet::Kind;
 use std::time::UNIX_EPOCH;
 use uuid::Uuid;
 
@@ -33,7 +34,7 @@ enum Step {
 }
 
 impl ReadRow for PersonRow {
-    const KIND: &TableKind = &kinds::PERSONS;
+    const KIND: &Kind<'_> = &kinds::PERSONS;
 
     fn read(rows: &Rows) -> Result<PersonRow, String> {
         let person = rows.person(PERSON)?;

@@ -1,15 +1,15 @@
 //! A kind of rows, the verdict on a row, and the counts of verdicts.
 
 use crate::agency::Agency;
-use crate::kinds::TableKind;
 use crate::table::{Rows, Table};
 use client::v1::ExportTable;
 use runtime::CliError;
 use serde::{Deserialize, Serialize};
+use spreadsheet::Kind;
 
 /// A kind of row, and how it is read.
 pub trait ReadRow: Sized + Send + 'static {
-    const KIND: &'static TableKind;
+    const KIND: &'static Kind<'static>;
 
     /// Reads the current row. The error is the reason for which it is rejected.
     fn read(rows: &Rows) -> Result<Self, String>;

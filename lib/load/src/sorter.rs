@@ -8,9 +8,8 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::{self, BufReader, BufWriter, Read, Seek, Write};
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 /// The size of the rows of a run in memory, without the texts that they point to.
@@ -20,60 +19,26 @@ const RUN_BYTES: usize = 32 << 20;
 const READ_BUFFER_BYTES: usize = 64 << 10;
 
 /// A row that can be sorted on disk.
-pub trait Sortable: Ord + Sized + 'static {
-    fn write(self, out: &mut impl Write) -> io::Result<()>;
+pub trait Sortable: Ord + Serialize + DeserializeOwned + 'static {}
 
-    fn read(run: &mut impl Read) -> io::Result<Self>;
+impl<T: Ord + Serialize + DeserializeOwned + 'static> Sortable for T {}
+
+/// Stores a row behind its length.
+fn write_row(row: &impl Sortable, run: &mut impl Write) -> io::Result<()> {
+    let bytes = codec::encode(row);
+    run.write_all(&u32::try_from(bytes.len()).map_err(io::Error::other)?.to_le_bytes())?;
+    run.write_all(&bytes)
 }
 
-/// A row of any length is stored behind its length.
-impl<T: Ord + Serialize + DeserializeOwned + 'static> Sortable for T {
-    fn write(self, out: &mut impl Write) -> io::Result<()> {
-        let bytes = codec::encode(&self);
-        out.write_all(&u32::try_from(bytes.len()).map_err(io::Error::other)?.to_le_bytes())?;
-        out.write_all(&bytes)
-    }
-
-    fn read(run: &mut impl Read) -> io::Result<T> {
-        let mut length = [0; 4];
-        run.read_exact(&mut length)?;
-        let mut bytes = vec![0; u32::from_le_bytes(length) as usize];
-        run.read_exact(&mut bytes)?;
-        codec::decode(&bytes).map_err(|_| io::ErrorKind::InvalidData.into())
-    }
+fn read_row<T: Sortable>(run: &mut impl Read) -> io::Result<T> {
+    let mut length = [0; 4];
+    run.read_exact(&mut length)?;
+    let mut bytes = vec![0; u32::from_le_bytes(length) as usize];
+    run.read_exact(&mut bytes)?;
+    codec::decode(&bytes).map_err(|_| io::ErrorKind::InvalidData.into())
 }
 
-/// A row as it is sorted: by its key, then by its line.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct SortRow {
-    pub key: u128,
-    pub line: u64,
-    pub fen: i64,
-}
-
-impl Sortable for SortRow {
-    fn write(self, out: &mut impl Write) -> io::Result<()> {
-        out.write_all(&self.key.to_le_bytes())?;
-        out.write_all(&self.line.to_le_bytes())?;
-        out.write_all(&self.fen.to_le_bytes())
-    }
-
-    fn read(run: &mut impl Read) -> io::Result<SortRow> {
-        let mut key = [0; 16];
-        let mut line = [0; 8];
-        let mut fen = [0; 8];
-        run.read_exact(&mut key)?;
-        run.read_exact(&mut line)?;
-        run.read_exact(&mut fen)?;
-        Ok(SortRow {
-            key: u128::from_le_bytes(key),
-            line: u64::from_le_bytes(line),
-            fen: i64::from_le_bytes(fen),
-        })
-    }
-}
-
-pub struct ExternalSorter<T = SortRow> {
+pub struct ExternalSorter<T> {
     folder: PathBuf,
     run_rows: usize,
     rows: Vec<T>,
@@ -101,23 +66,13 @@ impl<T: Sortable> ExternalSorter<T> {
 
     /// Writes the rows in memory to a new run.
     fn spill(&mut self) -> io::Result<()> {
-        let create = |folder: &Path| -> io::Result<File> {
-            let path = folder.join(format!(".gongji-sort-{}", uuid::Uuid::now_v7()));
-            let file = File::options().create_new(true).read(true).write(true).mode(0o600).open(&path)?;
-            fs::remove_file(path).map(|()| file)
-        };
-        let mut run = BufWriter::new(create(&self.folder).or_else(|_| create(&std::env::temp_dir()))?);
+        let mut run = BufWriter::new(tempfile::tempfile_in(&self.folder).or_else(|_| tempfile::tempfile())?);
         self.rows.sort_unstable();
-        self.rows.drain(..).try_for_each(|row| row.write(&mut run))?;
+        self.rows.drain(..).try_for_each(|row| write_row(&row, &mut run))?;
         let mut run = run.into_inner()?;
         run.rewind()?;
         self.runs.push(run);
         Ok(())
-    }
-
-    /// Merges the runs, and passes all rows to `visit` in order.
-    pub fn for_each(self, mut visit: impl FnMut(T) -> Result<(), CliError>) -> Result<(), CliError> {
-        self.into_sorted()?.try_for_each(|row| visit(row?))
     }
 
     /// Begins to merge the runs.
@@ -126,7 +81,7 @@ impl<T: Sortable> ExternalSorter<T> {
         let run_rows = self.run_rows;
         let stored = self.runs.into_iter().map(|run| {
             let mut run = BufReader::with_capacity(READ_BUFFER_BYTES, run);
-            Box::new((0..run_rows).map(move |_| T::read(&mut run))) as Run<T>
+            Box::new((0..run_rows).map(move |_| read_row(&mut run))) as Run<T>
         });
         let mut runs: Vec<Run<T>> = stored.collect();
         runs.push(Box::new(self.rows.into_iter().map(Ok)));
@@ -157,6 +112,16 @@ impl<T: Sortable> SortedRows<T> {
         Ok(())
     }
 
+    /// Takes all rows that have the key of the next one. None after the last row.
+    pub fn next_group<K: PartialEq>(&mut self, key: impl Fn(&T) -> K) -> Result<Option<Vec<T>>, CliError> {
+        let Some(first) = self.next().transpose()? else { return Ok(None) };
+        let mut group = vec![first];
+        while let Some(row) = self.next_if(|row| key(row) == key(&group[0]))? {
+            group.push(row);
+        }
+        Ok(Some(group))
+    }
+
     /// Takes the next row if it is the `wanted` one.
     pub fn next_if(&mut self, wanted: impl FnOnce(&T) -> bool) -> Result<Option<T>, CliError> {
         if self.heads.peek().is_some_and(|Reverse((row, _))| wanted(row)) {
@@ -184,20 +149,15 @@ mod tests {
     fn runs_on_disk_give_the_order_of_one_sort() {
         let folder = tempfile::tempdir().expect("a folder");
         for count in [0, 6, 7, 100] {
-            let row =
-                |line: u64| SortRow { key: u128::from(line * 37 % 11) << 100, line, fen: 5 - line as i64 };
-            let mut rows: Vec<SortRow> = (0..count).map(row).collect();
+            let mut rows: Vec<(u64, i64)> =
+                (0..count).map(|line| (line * 37 % 11, 5 - line as i64)).collect();
             let mut sorter =
                 ExternalSorter { run_rows: 7, ..ExternalSorter::beside(&folder.path().join("a.csv")) };
             rows.iter().try_for_each(|row| sorter.add(*row)).expect("added");
             assert_eq!(sorter.runs.len() as u64, count / 7);
-            assert_eq!(fs::read_dir(folder.path()).expect("a folder").count(), 0, "a kill leaves nothing");
-            let mut sorted = Vec::new();
-            let each = sorter.for_each(|row| {
-                sorted.push(row);
-                Ok(())
-            });
-            each.expect("read");
+            assert_eq!(folder.path().read_dir().expect("a folder").count(), 0, "a kill leaves nothing");
+            let sorted: Vec<_> =
+                sorter.into_sorted().expect("merged").map(|row| row.expect("read")).collect();
             rows.sort_unstable();
             assert_eq!(sorted, rows);
         }

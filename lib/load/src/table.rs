@@ -5,13 +5,12 @@
 
 mod first_pass;
 mod headings;
-pub(crate) mod rejects;
 pub(crate) mod rounding;
 mod rows;
 
 pub use rows::Rows;
 
-use crate::kinds::{COMMON, TableKind};
+use crate::kinds::COMMON;
 use crate::observer::Observer;
 use first_pass::Findings;
 use identity::{OddNumbers, PersonKey};
@@ -50,7 +49,7 @@ pub struct Table {
     pub path: PathBuf,
     input: Input,
     opened: FileVersion,
-    kind: &'static TableKind,
+    kind: &'static Kind<'static>,
     options: TableOptions,
     /// A reader at the headings.
     header: Arc<TableReader>,
@@ -61,7 +60,7 @@ impl Table {
     /// Reads and checks a whole file.
     pub fn open(
         path: &Path,
-        kind: &'static TableKind,
+        kind: &'static Kind<'static>,
         options: TableOptions,
         observer: &dyn Observer,
     ) -> Result<Table, CliError> {
@@ -73,16 +72,24 @@ impl Table {
     pub fn of_input(
         path: &Path,
         input: Input,
-        kind: &'static TableKind,
+        kind: &'static Kind<'static>,
         options: TableOptions,
         observer: &dyn Observer,
     ) -> Result<Table, CliError> {
         let unreadable = |cause| read_error(path, cause);
         let opened = version(&input).map_err(|error| unreadable(error.to_string()))?;
-        let columns = [kind.layout.columns, COMMON, &options.more_columns].concat();
-        let header =
-            TableReader::open(&input, &Kind { columns: &columns, ..kind.layout }).map_err(unreadable)?;
-        headings::check_unread(&header, &columns).map_err(unreadable)?;
+        let columns = [kind.columns, COMMON, &options.more_columns].concat();
+        let header = TableReader::open(&input, &Kind { columns: &columns, ..*kind }).map_err(unreadable)?;
+        let lacks_id = |names: &&[&str]| {
+            rows::PERSONS.iter().any(|person| [person.number, person.id] == **names && !header.has(person.id))
+        };
+        if options.key.is_none() && kind.key.iter().any(lacks_id) {
+            return Err(unreadable(rows::needs_key()));
+        }
+        // A kind that needs nothing but its key says nothing that another column could change.
+        if !kind.required.is_empty() {
+            headings::check_unread(&header, &columns).map_err(unreadable)?;
+        }
         let unread = header.unread_headings();
         if !unread.is_empty() {
             observer.notice(&tr!("these columns are not read: {}", unread.join(&tr!(", "))));
@@ -131,6 +138,11 @@ impl Table {
     /// The time at which the oldest row was exported, or else at which the file was written.
     pub fn exported_at(&self) -> SystemTime {
         self.findings.exported_at.unwrap_or(self.opened.1)
+    }
+
+    /// True if any row has a value in this column.
+    pub(crate) fn has_values(&self, name: &str) -> bool {
+        self.header.has(name) && !self.findings.empty_columns.contains(&name)
     }
 
     /// The hash of its bytes.

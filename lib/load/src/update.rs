@@ -89,6 +89,8 @@ pub struct UpdateReport {
     pub conflicts: Option<PathBuf>,
     /// The list of the rows that wait.
     pub waiting: Option<PathBuf>,
+    /// The reason why the file does not count as an export.
+    pub not_counted: Option<String>,
 }
 
 #[derive(PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
@@ -171,9 +173,9 @@ impl Update<'_> {
     pub fn dry_run(
         &self,
         plan: UpdatePlan,
-        show: impl FnMut(ChangedPerson) -> Result<(), CliError>,
+        mut show: impl FnMut(ChangedPerson) -> Result<(), CliError>,
     ) -> Result<UpdateReport, CliError> {
-        plan.changed.for_each(show)?;
+        plan.changed.into_sorted()?.try_for_each(|person| show(person?))?;
         self.report(plan.tally, plan.rejected, plan.conflicts, plan.waiting)
     }
 
@@ -186,13 +188,13 @@ impl Update<'_> {
         send::send_all(self, changed, &mut tally, &mut rejected).await.map_err(|error| {
             error.because(tr!("some changes may be made: the same command makes the others, and none twice"))
         })?;
-        let report = self.report(tally, rejected, conflicts, waiting)?;
+        let mut report = self.report(tally, rejected, conflicts, waiting)?;
         if report.tally.left_out > 0 && report.tally.changed + report.tally.unchanged == 0 {
             self.observer.notice(&tr!(
                 "the ledger has none of these persons as yours, so the file does not count as your daily export"
             ));
         } else {
-            self.export().report(report.tally.rejected).await?;
+            report.not_counted = self.export().report(report.tally.rejected).await?;
         }
         Ok(report)
     }
@@ -210,13 +212,19 @@ impl Update<'_> {
     ) -> Result<UpdateReport, CliError> {
         let waiting = waiting::write(self.table, waiting)?;
         if tally.rejected == 0 {
-            return Ok(UpdateReport { tally, rejects: None, conflicts: None, waiting });
+            return Ok(UpdateReport { tally, rejects: None, conflicts: None, waiting, not_counted: None });
         }
         let mut rejected = rejected.into_sorted()?;
         let rejects = write_rejects(self.table, self.rejects, self.observer, |rows| {
             Ok(rejected.next_if(|next| next.line == rows.line())?.map(|next| next.reason))
         })?;
-        Ok(UpdateReport { tally, rejects, waiting, conflicts: conflicts::write(self.table, conflicts)? })
+        Ok(UpdateReport {
+            tally,
+            rejects,
+            waiting,
+            conflicts: conflicts::write(self.table, conflicts)?,
+            not_counted: None,
+        })
     }
 }
 

@@ -2,7 +2,7 @@
 
 use runtime::CliError;
 use std::fs::File;
-use std::io::{self, Read, Seek, SeekFrom};
+use std::io::{self, BufReader, Read, Seek};
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::sync::Arc;
@@ -34,6 +34,12 @@ impl Input {
         &self.file
     }
 
+    /// The file from its beginning, for a library that seeks in it. Only one such reader is in use at a time.
+    pub(crate) fn seekable(&self) -> Result<BufReader<File>, String> {
+        let file = self.file.try_clone().and_then(|mut file| file.rewind().map(|()| file));
+        file.map(BufReader::new).map_err(|error| error.to_string())
+    }
+
     /// The first bytes.
     pub(crate) fn head(&self, bytes: u64) -> Result<Vec<u8>, String> {
         read_head(self.clone(), bytes)
@@ -51,18 +57,6 @@ impl Read for Input {
         let read = self.file.read_at(buffer, self.position)?;
         self.position += read as u64;
         Ok(read)
-    }
-}
-
-impl Seek for Input {
-    fn seek(&mut self, to: SeekFrom) -> io::Result<u64> {
-        let position = match to {
-            SeekFrom::Start(position) => Some(position),
-            SeekFrom::Current(offset) => self.position.checked_add_signed(offset),
-            SeekFrom::End(offset) => self.file.metadata()?.len().checked_add_signed(offset),
-        };
-        self.position = position.ok_or(io::ErrorKind::InvalidInput)?;
-        Ok(self.position)
     }
 }
 

@@ -14,6 +14,24 @@ pub struct Kind<'a> {
     pub key: &'a [&'a [&'a str]],
     /// What else a file must have a column for.
     pub required: &'a [&'a [&'a str]],
+    /// True if a key has several rows by nature, which are weighed together. Otherwise, they must agree.
+    pub has_several_rows: bool,
+    /// True if a void row says something, and is read. Otherwise, it is skipped.
+    pub reads_void_rows: bool,
+    /// Columns, each with the words by which a row yields to another one of its key, as a void row does.
+    pub yields_with: &'a [(&'a str, &'a [&'a str])],
+}
+
+impl Kind<'_> {
+    /// What a declaration need not say.
+    pub const PLAIN: Kind<'static> = Kind {
+        columns: &[],
+        key: &[],
+        required: &[],
+        has_several_rows: false,
+        reads_void_rows: false,
+        yields_with: &[],
+    };
 }
 
 /// The type of a column.

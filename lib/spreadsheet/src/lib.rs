@@ -8,6 +8,7 @@
 //!     columns: &[Column::new("row", ColumnType::Id, &["行号"]), Column::new("amount", ColumnType::Money, &["金额"])],
 //!     key: &[&["row"]],
 //!     required: &[&["amount"]],
+//!     ..Kind::PLAIN
 //! };
 //!
 //! # fn main() -> Result<(), String> {
@@ -41,7 +42,7 @@ mod source;
 pub mod testing;
 pub mod text;
 mod values;
-pub mod workbook;
+mod workbook;
 pub mod xlsx_errors;
 pub mod yuan;
 

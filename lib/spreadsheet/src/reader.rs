@@ -14,7 +14,6 @@ use crate::source::Source;
 use crate::text::{TextReader, parse_day};
 use crate::yuan;
 use csv::StringRecord;
-use encoding_rs::Encoding;
 use std::io::{Chain, Read, Take};
 use std::sync::Arc;
 
@@ -113,19 +112,9 @@ impl TableReader {
         self.header().position(name).map_or(name, |position| &self.headings()[position])
     }
 
-    /// The encoding of the file. None for a workbook.
-    pub fn encoding(&self) -> Option<&'static Encoding> {
-        self.sheet().is_none().then_some(self.source.encoding)
-    }
-
     /// The name of the sheet, if the file is a workbook.
     pub fn sheet(&self) -> Option<&str> {
         self.source.sheet.as_deref()
-    }
-
-    /// The character between the cells of the file.
-    pub fn delimiter(&self) -> u8 {
-        self.header().delimiter
     }
 
     /// The cells of the current row, as they were read.
@@ -216,10 +205,12 @@ impl TableReader {
             let text = self.cell_at(*position).text();
             text.is_empty() || is_total(text) || is_count(text) || text.parse::<u32>().is_ok()
         };
-        if !header.key.is_empty()
-            && header.key.iter().all(is_no_key)
-            && texts.iter().any(|text| is_total(text))
-        {
+        let is_label = |(position, text): &(usize, &str)| {
+            is_total(text)
+                && (*position == cells[0].0
+                    || header.headings.get(*position).is_none_or(|heading| !is_remark_heading(heading)))
+        };
+        if !header.key.is_empty() && header.key.iter().all(is_no_key) && cells.iter().any(is_label) {
             return self.check_unit(|_| false).map(|()| true);
         }
         // Some programs repeat the headings on every page.

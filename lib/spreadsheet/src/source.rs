@@ -12,7 +12,7 @@ use encoding_rs::{Encoding, UTF_8};
 pub struct Source {
     /// The file, or the csv that was made of its sheet.
     csv: Input,
-    pub encoding: &'static Encoding,
+    encoding: &'static Encoding,
     pub header: Header,
     /// The name of the sheet, if the file is a workbook.
     pub sheet: Option<String>,

@@ -13,6 +13,7 @@ use calamine::{Ods, OdsError, Xls, XlsError, XlsOptions, Xlsx, XlsxError};
 use display::{NumberFormat, display_cell};
 use sheet_csv::{TextCell, write_csv};
 use std::collections::HashSet;
+use std::fs::File;
 use std::io::{BufReader, BufWriter, Write};
 use survey::{Format, MAX_LOADED_CELLS, Survey};
 
@@ -47,7 +48,7 @@ pub(crate) struct Tab {
 pub(crate) struct Workbook {
     pub tabs: Vec<Tab>,
     pub survey: Survey,
-    sheets: Sheets<BufReader<Input>>,
+    sheets: Sheets<BufReader<File>>,
 }
 
 impl Workbook {
@@ -61,25 +62,24 @@ impl Workbook {
             OLE_MAGIC => Survey::of_xls(input)?,
             _ => return Ok(None),
         };
-        let file = || BufReader::new(input.clone());
         let has_password = || tr!("it has a password: save it without one");
         let sheets = match survey.format {
-            Format::Xlsx => Sheets::Xlsx(Xlsx::new(file()).map_err(|_| damaged())?),
+            Format::Xlsx => Sheets::Xlsx(Xlsx::new(input.seekable()?).map_err(|_| damaged())?),
             Format::Xlsb => {
                 return Err(tr!("merged cells and number formats are not read from xlsb: save it as xlsx"));
             }
-            Format::Ods => match Ods::new(file()) {
+            Format::Ods => match Ods::new(input.seekable()?) {
                 Err(OdsError::Password) => return Err(has_password()),
                 ods => Sheets::Ods(ods.map_err(|_| damaged())?),
             },
             Format::Xls => {
                 let mut options = XlsOptions::default();
                 options.max_cells = MAX_LOADED_CELLS as usize;
-                match Xls::new_with_options(file(), options) {
+                match Xls::new_with_options(input.seekable()?, options) {
                     Ok(xls) => Sheets::Xls(xls),
                     Err(XlsError::CellLimitExceeded { .. }) => return Err(survey::too_many_cells()),
                     Err(XlsError::Password) => return Err(has_password()),
-                    Err(_) if matches!(Xlsx::new(file()), Err(XlsxError::Password)) => {
+                    Err(_) if matches!(Xlsx::new(input.seekable()?), Err(XlsxError::Password)) => {
                         return Err(has_password());
                     }
                     Err(_) => return Err(damaged()),
@@ -138,7 +138,7 @@ impl Workbook {
 
 /// The cells of an xlsx file. Only that format shows its number formats, and can be read without holding all cells.
 fn streamed_cells<'a>(
-    xlsx: &'a mut Xlsx<BufReader<Input>>,
+    xlsx: &'a mut Xlsx<BufReader<File>>,
     name: &str,
     uncalculated: HashSet<(u32, u32)>,
 ) -> Result<impl Iterator<Item = Result<TextCell, String>> + use<'a>, String> {
@@ -161,7 +161,7 @@ fn streamed_cells<'a>(
 }
 
 fn formulas_without_result(
-    xlsx: &mut Xlsx<BufReader<Input>>,
+    xlsx: &mut Xlsx<BufReader<File>>,
     name: &str,
     survey: &Survey,
 ) -> Result<HashSet<(u32, u32)>, XlsxError> {
@@ -184,7 +184,7 @@ fn formulas_without_result(
 
 /// Writes a sheet of xls or ods as [`write_csv`] does. calamine has all cells of these formats in memory.
 fn write_loaded(
-    sheets: &mut Sheets<BufReader<Input>>,
+    sheets: &mut Sheets<BufReader<File>>,
     name: &str,
     merges: Vec<Dimensions>,
     csv: &mut impl Write,

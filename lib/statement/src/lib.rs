@@ -226,6 +226,6 @@ fn write_workbook(
 /// Opens the details that were just written.
 fn reopen(details: &Draft) -> Result<TableReader, CliError> {
     let file = File::open(&details.part.path).map_err(|error| details.write_error(&error))?;
-    TableReader::open(&Input::from(file), &Kind { columns: DETAILS, key: &[&["row"]], required: &[] })
+    TableReader::open(&Input::from(file), &Kind { columns: DETAILS, key: &[&["row"]], ..Kind::PLAIN })
         .map_err(|error| details.write_error(&io::Error::other(error)))
 }

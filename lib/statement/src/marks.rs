@@ -23,8 +23,8 @@ pub const ORDER_SHEET: &str = "付款单";
 /// It has no key, so that a mark beside a total is seen.
 const LINES_KIND: Kind<'_> = Kind {
     columns: LINES,
-    key: &[],
     required: &[&["mark"], &["number"], &["payer"], &["payee"], &["line"], &["outstanding"]],
+    ..Kind::PLAIN
 };
 
 /// The mark of a clearing line.

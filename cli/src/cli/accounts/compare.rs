@@ -10,9 +10,10 @@ use crate::progress::{RowProgress, Terminal};
 use client::{Client, PostingKind};
 use comfy_table::Cell;
 use load::kinds::{self, PERSON};
-use load::sorter::{ExternalSorter, SortRow};
+use load::sorter::ExternalSorter;
 use load::{PassProgress, RowSum, Rows, Scope, Table, TableOptions};
 use operator::show::{self, Output};
+use serde::{Deserialize, Serialize};
 use serde_json::json;
 use spent::{SpentRows, SpentSums};
 use spreadsheet::yuan;
@@ -87,13 +88,23 @@ impl DifferenceKind {
     }
 }
 
-/// One person, while the rows are read.
-struct PersonRows {
-    person: u128,
-    /// The account's total.
-    ledger: Option<i128>,
-    /// The first line of the book.
-    line: Option<u64>,
+/// An amount of a person in the ledger or in a line of the book.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
+struct SortRow {
+    person: uuid::Bytes,
+    line: u64,
+    fen: i64,
+}
+
+/// Splits the sorted rows of a person into the sum of the ledger's, if it has any, and those of the book.
+fn split_sides(rows: &[SortRow]) -> (Option<i128>, &[SortRow]) {
+    let (ledger, book) = rows.split_at(rows.partition_point(|row| row.line == LEDGER_LINE));
+    (sum(ledger), book)
+}
+
+/// None without rows.
+fn sum(rows: &[SortRow]) -> Option<i128> {
+    rows.iter().map(|row| i128::from(row.fen)).reduce(|sum, fen| sum + fen)
 }
 
 /// The counts and sums so far.
@@ -117,7 +128,6 @@ pub async fn run(target: &AccountsArgs, args: &CompareArgs) -> Result<Exit, CliE
     }
     let book = Table::open(&args.theirs, &kinds::BOOK, TableOptions::for_lookups(key), &Terminal)?;
     let mut rows = book.rows()?;
-    rows.check_person_key()?;
     let is_outside = client.province(scope.province()).await?.value.accounts_outside;
     spent::require_column(&rows, &scope, is_outside)?;
     // A book may have both balances and frozen money. Of an account that is kept outside, the ledger has only the latter.
@@ -146,16 +156,9 @@ pub async fn run(target: &AccountsArgs, args: &CompareArgs) -> Result<Exit, CliE
         spent: None,
     };
     comparison.add_book(&mut rows, column, &mut sorter)?;
-    let mut last: Option<PersonRows> = None;
-    sorter.for_each(|row| {
-        if let Some(previous) = last.take_if(|rows| rows.person != row.key) {
-            comparison.finish_person(&previous);
-        }
-        comparison.add_row(last.get_or_insert(PersonRows { person: row.key, ledger: None, line: None }), row);
-        Ok(())
-    })?;
-    if let Some(rows) = last {
-        comparison.finish_person(&rows);
+    let mut sorted = sorter.into_sorted()?;
+    while let Some(rows) = sorted.next_group(|row| row.person)? {
+        comparison.add_person(&rows);
     }
     comparison.spent = spent_rows.map(|rows| rows.compare(&book, &mut comparison)).transpose()?;
     let exit = comparison.report(index);
@@ -176,12 +179,12 @@ async fn add_ledger(
     client: &Client,
     scope: &Scope,
     as_of: Option<u64>,
-    sorter: &mut ExternalSorter,
+    sorter: &mut ExternalSorter<SortRow>,
 ) -> Result<u64, CliError> {
     let mut add = |person: &str, fen: i128| {
         let read = person.parse::<Uuid>().ok().zip(i64::try_from(fen).ok());
         let (person, fen) = read.ok_or_else(super::not_understood)?;
-        sorter.add(SortRow { key: person.as_u128(), line: LEDGER_LINE, fen })
+        sorter.add(SortRow { person: person.into_bytes(), line: LEDGER_LINE, fen })
     };
     let mut accounts = client.accounts(scope.keeper()).await?;
     let listed_index = accounts.index();
@@ -215,7 +218,7 @@ impl Comparison {
         &mut self,
         rows: &mut Rows,
         column: &str,
-        sorter: &mut ExternalSorter,
+        sorter: &mut ExternalSorter<SortRow>,
     ) -> Result<(), CliError> {
         let mut progress = RowProgress::new(tr!("reading the book"), None);
         while rows.advance()? {
@@ -228,40 +231,40 @@ impl Comparison {
             self.book.add(RowSum { rows: 1, fen: rows.ledger_fen(column).map_or(0, i128::from) });
             progress.set(self.book.rows);
             match row {
-                Ok((person, fen)) => sorter.add(SortRow { key: person.as_u128(), line, fen })?,
+                Ok((person, fen)) => sorter.add(SortRow { person: person.into_bytes(), line, fen })?,
                 Err(cause) => self.report_unreadable(line, &cause),
             }
         }
         Ok(())
     }
 
-    /// Takes the next row of a person.
-    fn add_row(&mut self, rows: &mut PersonRows, row: SortRow) {
-        let fen = i128::from(row.fen);
-        if row.line == LEDGER_LINE {
-            *rows.ledger.get_or_insert(0) += fen;
-            return;
+    /// Compares the rows of one person.
+    fn add_person(&mut self, rows: &[SortRow]) {
+        let (ledger, book) = split_sides(rows);
+        let person = Uuid::from_bytes(rows[0].person);
+        if let Some(fen) = ledger {
+            self.ledger.add(RowSum { rows: 1, fen });
         }
-        let kind = match (rows.line, rows.ledger) {
-            (Some(_), _) => Some(DifferenceKind::Twice),
-            // The ledger need not know those who have nothing in it.
-            (None, ledger) if ledger.unwrap_or(0) == fen => None,
-            (None, None) => Some(DifferenceKind::NotInLedger),
-            (None, Some(_)) => Some(DifferenceKind::Amount),
-        };
-        match kind {
-            Some(kind) => self.report_difference(kind, rows, Some(row)),
-            None => self.equal += 1,
+        // The ledger need not know those who have nothing in it, and the book need not list them.
+        let first = book.first();
+        if ledger.unwrap_or(0) == first.map_or(0, |row| row.fen.into()) {
+            self.equal += u64::from(first.is_some());
+        } else {
+            let kind = match (ledger, first) {
+                (None, _) => DifferenceKind::NotInLedger,
+                (_, None) => DifferenceKind::NotInBook,
+                _ => DifferenceKind::Amount,
+            };
+            self.report_difference(kind, person, ledger, first, None);
         }
-        rows.line.get_or_insert(row.line);
-    }
-
-    /// Ends the rows of a person.
-    fn finish_person(&mut self, rows: &PersonRows) {
-        let Some(fen) = rows.ledger else { return };
-        self.ledger.add(RowSum { rows: 1, fen });
-        if rows.line.is_none() && fen != 0 {
-            self.report_difference(DifferenceKind::NotInBook, rows, None);
+        for row in book.iter().skip(1) {
+            self.report_difference(
+                DifferenceKind::Twice,
+                person,
+                ledger,
+                Some(row),
+                first.map(|row| row.line),
+            );
         }
     }
 
@@ -276,21 +279,28 @@ impl Comparison {
     }
 
     /// Prints a difference.
-    fn report_difference(&mut self, kind: DifferenceKind, rows: &PersonRows, row: Option<SortRow>) {
+    fn report_difference(
+        &mut self,
+        kind: DifferenceKind,
+        person: Uuid,
+        ledger: Option<i128>,
+        row: Option<&SortRow>,
+        first_line: Option<u64>,
+    ) {
         self.differences[kind as usize] += 1;
-        let person = Uuid::from_u128(rows.person).to_string();
+        let person = person.to_string();
         let line = row.map(|row| row.line);
         let book = row.map(|row| yuan::text(row.fen.into()));
-        let ledger = rows.ledger.map(yuan::text);
+        let ledger = ledger.map(yuan::text);
         if self.output == Output::Json {
             return show::line(json!({
-                "difference": kind.name(), "line": line, "first_line": rows.line, "person": person,
+                "difference": kind.name(), "line": line, "first_line": first_line, "person": person,
                 "book": book, "ledger": ledger,
             }));
         }
         let [book, ledger] = [book, ledger].map(|amount| amount.unwrap_or_else(|| "–".into()));
         let mut text = tr!("{}: {person}, book {book}, ledger {ledger}", kind.label(), person, book, ledger);
-        if let Some(first) = rows.line {
+        if let Some(first) = first_line {
             text += &tr!(", first in line {first}", first);
         }
         if let Some(line) = line {

@@ -107,8 +107,14 @@ async fn load_pending(folder: &Folder, loader: &Loader, reporter: &Reporter) -> 
                 reporter.report_agreement().await?;
                 show::line(tr!("{name} agrees with the ledger", name));
             }
-            Verdict::Loaded { rows, rejected } => {
-                show::line(tr!("{name} is loaded; rows: {rows}, rejected: {rejected}", name, rows, rejected));
+            Verdict::Loaded { rows, skipped, rejected } => {
+                show::line(tr!(
+                    "{name} is loaded; rows: {rows}, skipped: {skipped}, rejected: {rejected}",
+                    name,
+                    rows,
+                    skipped,
+                    rejected
+                ));
                 if rejected > 0 {
                     exit = Exit::Refused;
                 }

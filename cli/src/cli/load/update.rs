@@ -1,11 +1,13 @@
 //! `gongji load persons --update`: shows and sends the differences between an export and the ledger.
 
-use super::{LoadArgs, Options, Prepared, print_rejects, remarks_label, show_report};
+use super::report::{Counts, show_load};
+use super::{LoadArgs, Options, Prepared};
 use crate::cli::interrupted;
 use crate::cli_error::{CliError, Exit};
 use crate::progress::Terminal;
 use comfy_table::Cell;
 use load::update::{Change, ChangedPerson, ExportRow, UnknownPersons, Update, UpdateReport, UpdateTally};
+use load::{RowSum, Table};
 use operator::show::{self, Output};
 use serde_json::{Map, Value, json};
 use std::path::{Path, PathBuf};
@@ -32,7 +34,7 @@ pub async fn run(args: &LoadArgs, options: &UpdateArgs, ids_out: Option<PathBuf>
         args.prepare::<ExportRow>(&Options { ids_out, ..Options::default() }).await?;
     let Some(agency) = agency else {
         let report = load::dry_run::<ExportRow>(&table, args.rejects.as_deref(), &Terminal)?;
-        return Ok(show_report(args, &table, &report));
+        return Ok(show_load(args, &table, &report));
     };
 
     // Every province holds the ledger, which deletes nobody.
@@ -73,7 +75,7 @@ async fn compare_and_send(
                 update.table.path.display()
             ));
         }
-        print_report(&report, update.table.remarks(), output);
+        print_report(&report, update.table, output);
         return plausible.map(|()| report);
     }
 
@@ -82,7 +84,7 @@ async fn compare_and_send(
     }
     plausible?;
     let report = update.send(plan).await?;
-    print_report(&report, update.table.remarks(), output);
+    print_report(&report, update.table, output);
     Ok(report)
 }
 
@@ -105,9 +107,9 @@ fn print_person(person: &ChangedPerson, output: Output) {
     }
 }
 
-fn print_report(report: &UpdateReport, remarks: u64, output: Output) {
+fn print_report(report: &UpdateReport, table: &Table, output: Output) {
     let tally = &report.tally;
-    let counts = [
+    let lines = [
         ("file", tr!("in the file"), tally.rows()),
         ("changed", tr!("with changes"), tally.changed),
         ("already", tr!("already in the ledger"), tally.unchanged),
@@ -118,34 +120,30 @@ fn print_report(report: &UpdateReport, remarks: u64, output: Output) {
             tally.passed_over,
         ),
         ("rejected", tr!("rejected"), tally.rejected),
-        ("remarks", remarks_label(), remarks),
     ];
+    let counts = Counts {
+        table,
+        lines: lines.map(|(key, label, rows)| (key, label, RowSum { rows, fen: 0 })).into(),
+        partly: tally.partly,
+        rejects: report.rejects.as_deref(),
+        not_counted: report.not_counted.as_deref(),
+    };
     match output {
         Output::Json => {
             let changes: Map<String, Value> =
                 tally.changes.iter().map(|(kind, persons)| (kind.key().to_owned(), json!(persons))).collect();
-            let rejects = report.rejects.as_deref().map(Path::to_string_lossy);
-            let mut object = json!({ "changes": changes, "partly": tally.partly, "rejects": rejects });
+            let mut object = counts.json();
+            object["changes"] = changes.into();
             object["conflicts"] = json!(report.conflicts.as_deref().map(Path::to_string_lossy));
             let waiting = report.waiting.as_deref().map(Path::to_string_lossy);
             object["waiting"] = json!({ "rows": tally.waiting, "file": waiting });
-            for (key, _, rows) in counts {
-                object[key] = json!({ "rows": rows });
-            }
             show::line(object);
         }
         Output::Table => {
             if !tally.changes.is_empty() {
                 show::line(changes_table(tr!("CHANGES"), tally));
             }
-            let mut table = show::bare_table();
-            table.add_row([Cell::new(""), show::number(tr!("ROWS"))]);
-            for (_, label, rows) in counts.into_iter().filter(|(key, _, rows)| *key != "remarks" || *rows > 0)
-            {
-                table.add_row([Cell::new(label), show::number(rows)]);
-            }
-            show::line(show::render(&table));
-            print_rejects(tally.partly, report.rejects.as_deref());
+            counts.print();
             if let Some(path) = &report.waiting {
                 show::line(tr!(
                     "rows of residents that wait while an employee's relations go on: {count}; {place} says until when",

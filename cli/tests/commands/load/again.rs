@@ -128,7 +128,7 @@ async fn exports_that_repeat_themselves_are_loaded() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn corrected_rejects_keep_the_time_of_their_export() {
     let secured = Secured::with_two_employees().await;
-    let report = secured.export_saved(1, "TEST-1,310,320500,1\nTEST-2,310,320500,???\n").await.json(3);
+    let report = secured.export_saved(0, "TEST-1,310,320500,1\nTEST-2,310,320500,???\n").await.json(3);
     let rejects = fs::read_to_string(report["rejects"].as_str().expect("a name")).expect("the rejects");
     secured.load_saved(0, &rejects.replace("???", "stopped")).await.done("");
     assert_eq!(secured.facts("TEST-2").await, "310 320500 Stopped");

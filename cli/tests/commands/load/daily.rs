@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
 const HEADINGS: &str = "姓名,证件号码,险种,统筹区,参保状态\n";
-const INSTITUTIONS: &str = "institution,area\nH32050000001,320500\n";
+const INSTITUTIONS: &str = "institution,area,status\nH32050000001,320500,normal\n";
 
 /// An export of persons, each with the end of the number and a status.
 fn persons(rows: &[(u32, &str)]) -> String {
@@ -106,6 +106,7 @@ async fn exports_are_loaded_oldest_first_and_then_the_book_is_compared() {
     assert_eq!([job.status(1).await, job.status(2).await], [Some(Status::Stopped), Some(Status::Normal)]);
     job.secured.run("32", &["query", "institutions", "32"]).await.done("H32050000001");
     assert_eq!(job.has_failed(Persons).await, Some(false));
+    assert_eq!(job.has_failed(Institutions).await, Some(false));
     assert_eq!(job.has_failed(Book).await, Some(false));
     assert_eq!(job.read("loaded", "persons-a.csv"), persons(&[(1, "停保")]));
     for folder in ["pending", "loaded", "failed", "review"] {
@@ -304,6 +305,16 @@ async fn below_the_level_of_its_reports_the_job_works_and_fails_by_its_exit_code
     let output = deliver("institutions.csv", "area\n").await;
     assert!(!output.err.contains("warning"), "{output:?}");
     output.failed(8, "institutions.csv has failed");
-    deliver("institutions.csv", "institution,area\nH32050099999,320500\n").await.done("is loaded");
+    deliver("institutions.csv", "institution,area,status\nH32050099999,320500,1\n").await.done("is loaded");
     node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_export_without_statuses_fails() {
+    let job = Job::new().await;
+    job.deliver("persons.csv", "证件号码,险种,统筹区,参保状态,C08\nTEST-1,310,320500,,2\n", "");
+    job.deliver("institutions.csv", "机构编码,统筹区,C09\nH32050000001,320500,2\n", "");
+    job.run(&[]).await.failed(8, "no row has a status");
+    assert_eq!([job.has_failed(Persons).await, job.has_failed(Institutions).await], [Some(true); 2]);
+    job.secured.cluster.node.shutdown().await;
 }

@@ -314,6 +314,8 @@ async fn a_cut_file_and_the_code_of_a_district_are_named() {
     cut.failed(8, "ends in the middle of a row");
     let district = secured.update("32", "TEST-1,310,320508,终止,,\n", KNOWN_ONLY).await;
     check_reasons(&district.json(3), &["no pooling area 320508"]);
+    let mistyped = secured.update("32", "TEST-1,310,329999,停保,,\n", KNOWN_ONLY).await;
+    check_reasons(&mistyped.json(3), &["no pooling area 329999"]);
     assert_eq!(secured.facts("TEST-1").await, "310 320500 Normal");
 
     // What is left of the last cell may look right.

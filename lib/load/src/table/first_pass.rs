@@ -27,6 +27,8 @@ pub(super) struct Findings {
     pub rounding: Option<Rounding>,
     /// The columns of other ids that a spreadsheet has rounded.
     pub rounded_columns: Vec<&'static str>,
+    /// The columns in which no row has a value.
+    pub empty_columns: Vec<&'static str>,
     /// The lines whose key has another row. Of rows that agree, the first one is not among them.
     pub repeats: HashMap<u64, Repeat>,
 }
@@ -52,7 +54,8 @@ struct KeyedRow {
 
 impl Findings {
     pub fn of(table: &Table, observer: &dyn Observer) -> Result<Findings, CliError> {
-        let mut findings = Findings::default();
+        let empty_columns = table.header.columns().map(|column| column.en).collect();
+        let mut findings = Findings { empty_columns, ..Findings::default() };
         let mut documents = DocumentTally::default();
         let mut zeros: Vec<_> = table.rows()?.id_columns().map(|name| (name, ZeroTally::default())).collect();
         let mut sorter = ExternalSorter::beside(&table.path);
@@ -67,6 +70,7 @@ impl Findings {
             let exported_at = rows.exported_at().map_err(|cause| table.read_error(cause))?;
             findings.exported_at = findings.exported_at.into_iter().chain(exported_at).min();
             newest = newest.max(exported_at);
+            findings.empty_columns.retain(|name| rows.raw(name).text().is_empty());
             match rows.amount() {
                 Some(fen) => findings.fen += i128::from(fen),
                 None => findings.unreadable_amounts.get_or_insert((0, rows.line())).0 += 1,
@@ -83,9 +87,6 @@ impl Findings {
             }
         }
         drop(progress);
-        if findings.count == 0 && !table.kind.may_be_empty {
-            return Err(table.read_error(tr!("it has the headings, but no row below them")));
-        }
         if newest.unwrap_or(table.exported_at()) > host::clock::time_of_day() + MAX_AHEAD {
             let message = tr!("the time of {} lies in the future; nothing was sent", table.path.display());
             return Err(CliError::new(Exit::Differs, message).next(tr!("correct exported_at, or the clock")));
@@ -126,22 +127,20 @@ impl KeyedRow {
 fn find_repeats(sorter: ExternalSorter<KeyedRow>) -> Result<HashMap<u64, Repeat>, CliError> {
     let mut repeats = HashMap::new();
     let mut sorted = sorter.into_sorted()?;
-    while let Some(first) = sorted.next().transpose()? {
-        let mut agreeing = Vec::new();
-        let mut contradicting = None;
-        while let Some(row) = sorted.next_if(|row| row.key == first.key)? {
-            if row.yields && !first.yields {
-                repeats.insert(row.line, Repeat::Yields);
-            } else if row.content == first.content {
-                agreeing.push(row.line);
-            } else {
-                contradicting.get_or_insert(row.line);
-                repeats.insert(row.line, Repeat::Contradicts(first.line));
-            }
+    while let Some(rows) = sorted.next_group(|row| row.key)? {
+        let first = &rows[0];
+        let other = rows.iter().find(|row| row.yields == first.yields && row.content != first.content);
+        for row in &rows {
+            let repeat = match other {
+                _ if row.yields != first.yields => Repeat::Yields,
+                Some(other) => {
+                    Repeat::Contradicts(if row.content == first.content { other.line } else { first.line })
+                }
+                None if row.line == first.line => continue,
+                None => Repeat::Agrees(first.line),
+            };
+            repeats.insert(row.line, repeat);
         }
-        let repeat = contradicting.map_or(Repeat::Agrees(first.line), Repeat::Contradicts);
-        repeats
-            .extend(agreeing.into_iter().chain(contradicting.map(|_| first.line)).map(|line| (line, repeat)));
     }
     Ok(repeats)
 }

@@ -5,13 +5,14 @@ use encoding_rs::GB18030;
 use spreadsheet::sheet::{Column, ColumnType};
 use spreadsheet::{TableReader, is_remark_heading};
 
-/// The words for a status, a validity or an end. An underscore stands for the edge of a word.
-const END_WORDS: &[&str] = &[
-    "状态", "有效", "无效", "失效", "作废", "停用", "暂停", "停保", "停止", "启用", "中止", "终止", "解除",
-    "解绑", "注销", "吊销", "撤销", "取消", "冲正", "删除", "结束", "截止", "到期", "死亡", "status", "stas",
-    "_state_", "valid", "vali_", "void", "active", "enabled", "disabled", "closed", "stop", "suspen",
-    "terminat", "cancel", "revok", "revers", "releas", "delet", "expir", "_end_", "_ended", "enddate",
-    "endtime", "until", "death", "died", "deceased",
+/// The words for a status, for a validity and for an end, in Chinese and in English. An underscore is the edge of a word.
+const END_WORDS: [&str; 6] = [
+    "状态 绑定情况 审核结果 审批结果 通过 启用",
+    "有效 无效 失效 作废 删除 撤销 取消 冲正",
+    "停用 暂停 停保 停止 中止 终止 解除 解绑 注销 吊销 结束 截止 到期 死亡",
+    "status stas _state_ approved active enabled disabled",
+    "valid vali_ void delet _del_ delflag cancel revok revers",
+    "closed stop suspen terminat releas expir _end_ _ended enddate endtime until death died deceased",
 ];
 
 /// `columns` are all that the kind of table reads.
@@ -59,7 +60,7 @@ pub(super) fn check_unread(header: &TableReader, columns: &[Column]) -> Result<(
                 header.heading(column.en)
             ));
         }
-        if has_any(END_WORDS) {
+        if END_WORDS.iter().any(|words| has_any(&words.split(' ').collect::<Vec<_>>())) {
             return Err(tr!(
                 "the column {heading:?} is not read, and may say that rows have ended. Export the file without it, and let \
                  the query leave such rows out, or give them their status",

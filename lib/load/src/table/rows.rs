@@ -15,7 +15,7 @@ use std::ops::Deref;
 use std::time::SystemTime;
 use uuid::Uuid;
 
-const PERSONS: [PersonColumns; 3] = [PERSON, DONOR, BENEFICIARY];
+pub(super) const PERSONS: [PersonColumns; 3] = [PERSON, DONOR, BENEFICIARY];
 
 /// A pass over a table, at its current row. It derefs to the reader of that row's cells.
 pub struct Rows {
@@ -37,9 +37,12 @@ impl Deref for Rows {
 
 impl Rows {
     pub(super) fn new(table: Table, reader: TableReader) -> Rows {
-        let parts = table.kind.layout.key;
+        let parts = table.kind.key;
         // If a file has both the id and the identity document, the document counts when there is a key for persons.
-        let counts = |names: &&[&'static str]| match PERSONS.iter().find(|columns| columns.key() == *names) {
+        let counts = |names: &&[&'static str]| match PERSONS
+            .iter()
+            .find(|columns| [columns.number, columns.id] == **names)
+        {
             Some(columns) if table.key().is_none() && reader.has(columns.id) => Some(columns.id),
             _ => reader.first_of(names),
         };
@@ -186,7 +189,7 @@ impl Rows {
     /// The amount in the kind's first column of money, even if the row is rejected. It is zero without one, and none if it
     /// cannot be read.
     pub fn amount(&self) -> Option<i64> {
-        match self.table.kind.layout.columns.iter().find(|column| column.kind == ColumnType::Money) {
+        match self.table.kind.columns.iter().find(|column| column.kind == ColumnType::Money) {
             Some(column) if self.has(column.en) => self.ledger_fen(column.en).ok(),
             _ => Some(0),
         }
@@ -241,14 +244,6 @@ impl Rows {
         )
     }
 
-    /// Fails if the ids of the persons cannot be computed.
-    pub fn check_person_key(&self) -> Result<(), CliError> {
-        if self.table.key().is_none() && self.documents_in_use().next().is_some() {
-            return Err(self.table.read_error(needs_key()));
-        }
-        Ok(())
-    }
-
     /// The time in the column `exported_at`, if the row has one. Without a zone, it is that of Beijing.
     pub fn exported_at(&self) -> Result<Option<SystemTime>, String> {
         // A workbook shows midnight as a day.
@@ -264,6 +259,6 @@ impl Rows {
     }
 }
 
-fn needs_key() -> String {
+pub(super) fn needs_key() -> String {
     tr!("it has identity numbers, whose ids need --person-key")
 }

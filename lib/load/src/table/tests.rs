@@ -1,9 +1,7 @@
-use super::rejects::RejectsWriter;
 use super::*;
 use crate::Silent;
 use crate::kinds::{self, PERSON};
 use encoding_rs::GB18030;
-use files::PartialFile;
 use rust_xlsxwriter::Workbook;
 use spreadsheet::testing::check_table;
 use std::fs;
@@ -13,7 +11,7 @@ mod guards;
 /// A made-up identity number with zeros at its end, and the right check digit.
 const ZEROS: &str = "110101190001190000";
 
-fn open(bytes: &[u8], kind: &'static TableKind) -> Result<Table, String> {
+fn open(bytes: &[u8], kind: &'static Kind<'static>) -> Result<Table, String> {
     let key = Some(PersonKey::new("made-up-key"));
     let options = TableOptions { key, odd_numbers: OddNumbers::Refuse, more_columns: Vec::new() };
     let path = std::env::temp_dir().join("table");
@@ -118,42 +116,34 @@ fn a_row_without_an_end_is_not_read_into_memory() {
 }
 
 #[test]
-fn rejected_rows_keep_their_form_and_can_be_read_again() {
+fn rejected_rows_are_read_again_as_they_were() {
     let text =
         format!("姓名;证件号码;余额;备注;导出时间\n测试甲;{ZEROS};-1.50;=1+1\n\"测\"\"试\";=\"00123\";2\n");
-    let utf16: Vec<u8> = format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_be_bytes).collect();
     let mut sheets = Workbook::new();
     let sheet = sheets.add_worksheet().write_row(0, 0, ["证件号码", "余额", "导出时间"]).expect("written");
-    sheet
-        .write_row(1, 0, [ZEROS, "=1+1"])
-        .and_then(|sheet| sheet.write_row(2, 0, [1.1e17, 2.5]))
-        .expect("written");
-    let folder = tempfile::tempdir().expect("a folder");
+    sheet.write_row(1, 0, [ZEROS.parse().expect("a number"), 2.5]).expect("written");
+    sheet.write_column(2, 0, ["TEST-1", "TEST-2"]).expect("written");
+    sheet.merge_range(2, 1, 3, 1, "7.00", &Default::default()).expect("merged");
     let copied = |bytes: &[u8]| {
-        let copy = folder.path().join("out");
-        let mut rows = open(bytes, &kinds::BALANCES).expect("a table").rows().expect("a pass");
-        let mut rejects =
-            RejectsWriter::new(PartialFile::create(copy.clone()).expect("a file"), &rows).expect("begun");
-        while rows.advance().expect("a row") {
-            rejects.add(&rows, "原因").expect("written");
-        }
-        let mut part = rejects.finish().expect("ended");
-        part.sync().expect("synced");
-        fs::read(copy).expect("a copy")
+        let folder = tempfile::tempdir().expect("a folder");
+        let copy = folder.path().join("copy");
+        let table = open(bytes, &kinds::BALANCES).expect("a table");
+        crate::output::write_rejects(&table, Some(&copy), &Silent, |_| Ok(Some("原因".into())))
+            .expect("written");
+        fs::read_to_string(copy).expect("a copy")
     };
     let expected = format!(
-        "\"姓名\";\"证件号码\";\"余额\";\"备注\";\"导出时间\";\"原行号 source line\";\"未导入原因 reject reason\"\r\n\
-         \"测试甲\";\"{ZEROS}\t\";\"-1.50\";\"'=1+1\";\"\";\"2\";\"原因\"\r\n\"测\"\"试\";\"00123\t\";\"2\";\"\";\"\";\"3\";\"原因\"\r\n"
+        "\u{feff}\"姓名\",\"证件号码\",\"余额\",\"备注\",\"导出时间\",\"原行号 source line\",\"未导入原因 reject reason\"\r\n\
+         \"测试甲\",\"{ZEROS}\t\",\"-1.50\",\"'=1+1\",\"\",\"2\",\"原因\"\r\n\"测\"\"试\",\"00123\t\",\"2\",\"\",\"\",\"3\",\"原因\"\r\n"
     );
-    let marked = format!("\u{feff}{expected}");
-    assert_eq!(String::from_utf8(copied(text.as_bytes())).as_ref(), Ok(&marked));
-    assert_eq!(copied(&GB18030.encode(&text).0), GB18030.encode(&expected).0.into_owned());
-    assert_eq!(copied(&utf16), marked.encode_utf16().flat_map(u16::to_be_bytes).collect::<Vec<u8>>());
-    for bytes in [text.into_bytes(), utf16, sheets.save_to_buffer().expect("a workbook")] {
-        let copy = copied(&bytes);
-        assert_eq!(read(&copy), read(&bytes));
-        assert!(copied(&copy) == copy, "the columns of an earlier load are replaced");
-    }
+    assert_eq!(copied(&GB18030.encode(&text).0), expected);
+    assert_eq!(copied(expected.as_bytes()), expected, "the columns of an earlier load are replaced");
+    assert_eq!(read(&expected), read(&text));
+    let again = read(copied(&sheets.save_to_buffer().expect("a workbook"))).expect("rows");
+    assert!(
+        again.len() == 3 && again.iter().all(Result::is_err),
+        "a rounded number or a merged amount passes: {again:?}"
+    );
 }
 
 #[test]

@@ -9,7 +9,7 @@ use super::row::{Columns, Facts};
 use super::{RejectedLine, Update, UpdatePlan, UpdateTally};
 use crate::agency::{Agency, MAX_PERSONS_PER_SEARCH, Presence, optional, run_concurrently};
 use crate::kinds::PERSON;
-use crate::sorter::{ExternalSorter, SortedRows};
+use crate::sorter::ExternalSorter;
 use futures::{StreamExt, TryStreamExt, stream};
 use ledger::level;
 use runtime::{CliError, Exit};
@@ -50,7 +50,7 @@ pub(super) async fn compare(update: &Update<'_>) -> Result<UpdatePlan, CliError>
     let mut pass = observer.begin_pass(tr!("comparing with the ledger"), Some(table.count()));
     for round in [Round::FileIds, Round::CurrentIds] {
         let mut sorted = std::mem::replace(&mut lines, ExternalSorter::beside(&table.path)).into_sorted()?;
-        let persons = stream::iter(std::iter::from_fn(|| next_person(&mut sorted).transpose()));
+        let persons = stream::iter(std::iter::from_fn(|| sorted.next_group(|row| row.person).transpose()));
         let searched = persons.chunks(MAX_PERSONS_PER_SEARCH).then(|persons| async move {
             let persons = persons.into_iter().collect::<Result<Vec<_>, _>>()?;
             let presence = search(agency, &persons).await?;
@@ -187,17 +187,6 @@ async fn pools(agency: &Agency, areas: BTreeSet<String>) -> Result<HashMap<Strin
         Ok(None)
     });
     Ok(run_concurrently(lookups).await?.into_iter().flatten().collect())
-}
-
-/// All rows of the next person.
-fn next_person(sorted: &mut SortedRows<PersonLine>) -> Result<Option<Vec<PersonLine>>, CliError> {
-    let Some(first) = sorted.next().transpose()? else { return Ok(None) };
-    let person = first.person;
-    let mut rows = vec![first];
-    while let Some(row) = sorted.next_if(|row| row.person == person)? {
-        rows.push(row);
-    }
-    Ok(Some(rows))
 }
 
 impl UpdatePlan {

@@ -92,7 +92,7 @@ impl Planner<'_> {
             && self.has_order
             && !has_death
         {
-            self.check_districts(&rows, person)?;
+            self.check_areas(&rows, person)?;
             order::drop_lower(&mut rows, person, present);
         }
         if rows.is_empty() {
@@ -142,17 +142,14 @@ impl Planner<'_> {
         found.map(|row| row.line)
     }
 
-    /// Fails if the only row that can be about the ledger's insurance names a district of its area. It would pass for a
-    /// former insurance.
-    fn check_districts(&self, rows: &[Statement], person: &v1::Person) -> Result<(), String> {
+    /// Fails if the only row that can be about the ledger's insurance names no pooling area of the province, such as
+    /// a district. It would pass for a former insurance.
+    fn check_areas(&self, rows: &[Statement], person: &v1::Person) -> Result<(), String> {
         if rows.iter().any(|row| names_insurance_of(&row.facts, person)) {
             return Ok(());
         }
         let similar = rows.iter().filter(|row| order::is_of_same_kind(&row.facts, person));
-        similar
-            .filter_map(|row| row.facts.area.as_ref())
-            .filter(|area| area.starts_with(person.area.trim_end_matches("00")))
-            .try_for_each(|area| self.check_area(area))
+        similar.filter_map(|row| row.facts.area.as_ref()).try_for_each(|area| self.check_area(area))
     }
 
     /// True for an area of the scope, or one that was merged into it.

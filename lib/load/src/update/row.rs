@@ -1,11 +1,12 @@
 //! A row of an export. A missing column or an empty cell says nothing.
 
 use super::by_number;
-use crate::kinds::{self, AREAS, PERSON, SUPPLEMENTARY_INSURANCES, TERMINATED, TableKind};
+use crate::kinds::{self, AREAS, PERSON, SUPPLEMENTARY_INSURANCES, TERMINATED};
 use crate::row::ReadRow;
 use crate::table::Rows;
 use client::{Insurance, InsuranceStatus as Status};
 use serde::{Deserialize, Serialize};
+use spreadsheet::Kind;
 use spreadsheet::text::parse_exported_day;
 use spreadsheet::{TableReader, is_remark_heading};
 
@@ -185,7 +186,7 @@ fn is_retired(category: &str) -> bool {
 pub struct ExportRow;
 
 impl ReadRow for ExportRow {
-    const KIND: &TableKind = &kinds::EXPORT;
+    const KIND: &Kind<'_> = &kinds::EXPORT;
 
     fn read(rows: &Rows) -> Result<ExportRow, String> {
         rows.person(PERSON)?;

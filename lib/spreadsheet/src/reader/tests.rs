@@ -13,6 +13,7 @@ pub(crate) const PAYMENTS: Kind<'_> = Kind {
     ],
     key: &[&["row"]],
     required: &[&["amount"]],
+    ..Kind::PLAIN
 };
 
 pub(crate) fn open(file: impl AsRef<[u8]>) -> Result<TableReader, String> {

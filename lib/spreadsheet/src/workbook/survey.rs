@@ -70,7 +70,7 @@ impl Survey {
 
     pub fn of_archive(input: &Input) -> Result<Survey, String> {
         let mut survey = Survey::default();
-        let mut archive = ZipArchive::new(BufReader::new(input.clone())).map_err(|_| damaged())?;
+        let mut archive = ZipArchive::new(input.seekable()?).map_err(|_| damaged())?;
         for number in 0..archive.len() {
             let part = archive.by_index(number).map_err(|_| damaged())?;
             let name = part.name().map_err(|_| damaged())?.to_lowercase();

@@ -132,11 +132,13 @@ impl PageKind {
                 columns: SUMMARY,
                 key: &[&["our area"]],
                 required: &[&["their area"], &["payable"], &["receivable"]],
+                ..Kind::PLAIN
             },
             PageKind::Details => Kind {
                 columns: DETAILS,
                 key: &[&["row"]],
                 required: &[&["payer"], &["payee"], &["use"], &["amount"]],
+                ..Kind::PLAIN
             },
         }
     }

@@ -36,7 +36,7 @@ pub fn read(input: &Input) -> Result<Vec<Order>, String> {
         &["to the fund"],
     ];
     let mut orders = Vec::new();
-    let mut reader = match TableReader::open(input, &Kind { columns: ORDER, key: &[], required }) {
+    let mut reader = match TableReader::open(input, &Kind { columns: ORDER, required, ..Kind::PLAIN }) {
         Ok(reader) => reader,
         Err(error) => {
             let names = sheet_names(input).ok().flatten().unwrap_or_default();

@@ -3,14 +3,14 @@
 //! A book that has booked a payment twice, or one that a restore has taken back, may have frozen the right
 //! amount again since. Only this figure shows it.
 
-use super::{Comparison, LEDGER_LINE, later};
+use super::{Comparison, LEDGER_LINE, SortRow, later, split_sides, sum};
 use crate::cli::accounts::{fen, not_understood};
 use crate::cli_error::CliError;
 use crate::progress::RowProgress;
 use client::v1::event::Kind;
 use client::{Client, PostingKind, v1};
 use load::kinds::PERSON;
-use load::sorter::{ExternalSorter, SortRow};
+use load::sorter::ExternalSorter;
 use load::{PassProgress, Rows, Scope, Table};
 use operator::show::{self, Output};
 use serde_json::json;
@@ -41,17 +41,9 @@ pub struct SpentSums {
 
 /// The rows of both sides, under each person's current id.
 pub struct SpentRows {
-    sorter: ExternalSorter,
+    sorter: ExternalSorter<SortRow>,
     /// The current id for each former one. Few persons have one.
-    current_ids: HashMap<u128, u128>,
-}
-
-/// One person, while the sorted rows are read.
-struct PersonSpent {
-    person: u128,
-    /// The first line of the book.
-    line: Option<u64>,
-    spent: Spent,
+    current_ids: HashMap<Uuid, Uuid>,
 }
 
 impl SpentRows {
@@ -91,7 +83,7 @@ impl SpentRows {
         Ok(rows)
     }
 
-    fn current_id(&self, person: u128) -> u128 {
+    fn current_id(&self, person: Uuid) -> Uuid {
         self.current_ids.get(&person).copied().unwrap_or(person)
     }
 
@@ -100,8 +92,8 @@ impl SpentRows {
         self.add(parse_id(person)?, LEDGER_LINE, fen)
     }
 
-    fn add(&mut self, person: u128, line: u64, fen: i64) -> Result<(), CliError> {
-        self.sorter.add(SortRow { key: self.current_id(person), line, fen })
+    fn add(&mut self, person: Uuid, line: u64, fen: i64) -> Result<(), CliError> {
+        self.sorter.add(SortRow { person: self.current_id(person).into_bytes(), line, fen })
     }
 
     /// Reads the book, and prints each person whose figures differ. The rows of a person's ids are added up.
@@ -111,64 +103,48 @@ impl SpentRows {
             // The comparison of the amounts has reported a person who cannot be read.
             let Ok(Some(person)) = rows.parse(|rows| rows.person(PERSON)) else { continue };
             match rows.ledger_fen(COLUMN) {
-                Ok(fen) => self.add(person.as_u128(), rows.line(), fen)?,
+                Ok(fen) => self.add(person, rows.line(), fen)?,
                 Err(cause) => comparison.report_unreadable(rows.line(), &cause),
             }
         }
 
         let mut sums = SpentSums::default();
-        let mut last: Option<PersonSpent> = None;
-        self.sorter.for_each(|row| {
-            if let Some(previous) = last.take_if(|last| last.person != row.key) {
-                sums.finish_person(&previous, comparison.output);
+        let mut sorted = self.sorter.into_sorted()?;
+        while let Some(rows) = sorted.next_group(|row| row.person)? {
+            let (ledger, book) = split_sides(&rows);
+            let spent = Spent { book: sum(book).unwrap_or(0), ledger: ledger.unwrap_or(0) };
+            sums.spent.book += spent.book;
+            sums.spent.ledger += spent.ledger;
+            if spent.book != spent.ledger {
+                sums.differences += 1;
+                print_difference(
+                    Uuid::from_bytes(rows[0].person),
+                    book.first().map(|row| row.line),
+                    spent,
+                    comparison.output,
+                );
             }
-            last.get_or_insert(PersonSpent { person: row.key, line: None, spent: Spent::default() }).add(row);
-            Ok(())
-        })?;
-        if let Some(person) = last {
-            sums.finish_person(&person, comparison.output);
         }
         Ok(sums)
     }
 }
 
-impl PersonSpent {
-    fn add(&mut self, row: SortRow) {
-        if row.line == LEDGER_LINE {
-            self.spent.ledger += i128::from(row.fen);
-        } else {
-            self.spent.book += i128::from(row.fen);
-            self.line.get_or_insert(row.line);
-        }
+/// `line` is the person's first one in the book.
+fn print_difference(person: Uuid, line: Option<u64>, spent: Spent, output: Output) {
+    let person = person.to_string();
+    let book = line.map(|_| yuan::text(spent.book));
+    let ledger = yuan::text(spent.ledger);
+    if output == Output::Json {
+        return show::line(
+            json!({ "difference": DIFFERENCE, "line": line, "person": person, "book": book, "ledger": ledger }),
+        );
     }
-
-    fn print_difference(&self, output: Output) {
-        let person = Uuid::from_u128(self.person).to_string();
-        let book = self.line.map(|_| yuan::text(self.spent.book));
-        let ledger = yuan::text(self.spent.ledger);
-        if output == Output::Json {
-            return show::line(json!({
-                "difference": DIFFERENCE, "line": self.line, "person": person, "book": book, "ledger": ledger,
-            }));
-        }
-        let book = book.unwrap_or_else(|| "–".into());
-        let text = tr!("{}: {person}, book {book}, ledger {ledger}", label(), person, book, ledger);
-        show::line(match self.line {
-            Some(line) => tr!("line {line}: {text}", line, text),
-            None => text,
-        });
-    }
-}
-
-impl SpentSums {
-    fn finish_person(&mut self, person: &PersonSpent, output: Output) {
-        self.spent.book += person.spent.book;
-        self.spent.ledger += person.spent.ledger;
-        if person.spent.book != person.spent.ledger {
-            self.differences += 1;
-            person.print_difference(output);
-        }
-    }
+    let book = book.unwrap_or_else(|| "–".into());
+    let text = tr!("{}: {person}, book {book}, ledger {ledger}", label(), person, book, ledger);
+    show::line(match line {
+        Some(line) => tr!("line {line}: {text}", line, text),
+        None => text,
+    });
 }
 
 /// Refuses the export of a whole book that lacks the column. An area cannot compare it.
@@ -185,8 +161,8 @@ pub fn label() -> String {
     tr!("other amount spent")
 }
 
-fn parse_id(person: &str) -> Result<u128, CliError> {
-    person.parse::<Uuid>().map(|id| id.as_u128()).map_err(|_| not_understood())
+fn parse_id(person: &str) -> Result<Uuid, CliError> {
+    person.parse().map_err(|_| not_understood())
 }
 
 fn kind_of(event: &v1::FeedEvent) -> Option<&Kind> {

@@ -1,6 +1,6 @@
 //! Runs the command for one export in a process of its own, and judges how it has ended.
 
-use super::export::{Export, is_complete, is_list};
+use super::export::{Export, is_complete};
 use crate::cli_error::{CliError, Exit};
 use client::v1::ExportTable;
 use files::io_error;
@@ -27,6 +27,8 @@ const FAULTS_AROUND_IT: [Exit; 5] =
 pub enum Verdict {
     Loaded {
         rows: u64,
+        /// The rows that are void, former or lower, or those of persons whom the ledger does not have.
+        skipped: u64,
         rejected: u64,
     },
     /// The book has what the ledger has.
@@ -40,6 +42,10 @@ pub enum Verdict {
 struct Counts {
     file: Count,
     rejected: Count,
+    skipped: Option<Count>,
+    passed_over: Option<Count>,
+    left_out: Option<Count>,
+    not_counted: Option<String>,
 }
 
 #[derive(Deserialize)]
@@ -118,7 +124,7 @@ impl Loader {
         };
         let counts =
             among(&[Exit::Done, Exit::Refused]).and_then(|_| serde_json::from_slice(&output.stdout).ok());
-        let Some(Counts { file: Count { rows }, rejected: Count { rows: rejected } }) = counts else {
+        let Some(Counts { file, rejected, skipped, passed_over, left_out, not_counted }) = counts else {
             if export.table == ExportTable::Book && output.status.success() {
                 return Ok(Verdict::Agrees);
             }
@@ -130,11 +136,11 @@ impl Loader {
                 .because(output.status)
                 .next(format!("cat {}", path.display())));
         };
-        // A list of rejected rows is expected to have bad ones.
-        if rejected * 2 > rows && !is_list(&export.name) {
-            return fail(tr!("{rejected} of {rows} rows were rejected", rejected, rows));
+        if let Some(reason) = not_counted {
+            return fail(reason);
         }
-        Ok(Verdict::Loaded { rows, rejected })
+        let skipped = [skipped, passed_over, left_out].into_iter().flatten().map(|count| count.rows).sum();
+        Ok(Verdict::Loaded { rows: file.rows, skipped, rejected: rejected.rows })
     }
 
     /// Runs the command. Its messages go to the report, and so do the differences of a book.

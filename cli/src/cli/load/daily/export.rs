@@ -92,6 +92,6 @@ impl Export {
 }
 
 /// True for the name of a list of rejected rows, conflicts or waiting rows.
-pub fn is_list(name: &OsStr) -> bool {
+fn is_list(name: &OsStr) -> bool {
     [".rejects", ".conflicts", ".waiting"].iter().any(|word| name.to_string_lossy().contains(word))
 }

@@ -1,31 +1,25 @@
 //! Plays every guard against every kind of table, in csv and in xlsx. The rows are made from the declaration alone.
 
 use super::open;
-use crate::kinds::{ALL, COMMON, TableKind};
+use crate::kinds::{ALL, COMMON};
 use rust_xlsxwriter::{Format, Workbook, Worksheet};
+use spreadsheet::Kind;
 use spreadsheet::sheet::{Column, ColumnType};
 
 /// A table of one kind. The first row has the headings.
 #[derive(Clone)]
 struct Sample {
-    kind: &'static TableKind,
+    kind: &'static Kind<'static>,
     columns: Vec<Column>,
     cells: Vec<Vec<String>>,
 }
 
 impl Sample {
     /// A row for each of these keys. Of the columns that may stand for a part of the key, it has only the first.
-    fn new(kind: &'static TableKind, keys: &[u32]) -> Sample {
-        let is_other_key =
-            |column: &Column| kind.layout.key.iter().any(|names| names[1..].contains(&column.en));
-        let columns: Vec<Column> = kind
-            .layout
-            .columns
-            .iter()
-            .chain(&COMMON[..2])
-            .copied()
-            .filter(|column| !is_other_key(column))
-            .collect();
+    fn new(kind: &'static Kind<'static>, keys: &[u32]) -> Sample {
+        let is_other_key = |column: &Column| kind.key.iter().any(|names| names[1..].contains(&column.en));
+        let columns: Vec<Column> =
+            kind.columns.iter().chain(&COMMON[..2]).copied().filter(|column| !is_other_key(column)).collect();
         let cell = |column: &Column, key: u32| match column.kind {
             _ if column.en == "vali_flag" => "1".to_owned(),
             ColumnType::Document => format!("TEST-{key}"),
@@ -135,6 +129,9 @@ fn only_rows_without_a_key_are_totals(two: &Sample) {
     {
         assert_eq!(two.with_column("备注", text).verdicts(), "read read +0", "{text}");
     }
+    let mut without_key = two.with_column("备注", "合计").with_column("姓名", "测试甲");
+    without_key.cells[2].truncate(2);
+    assert!(without_key.verdicts().ends_with("+0"), "a remark has made a total of a row that lacks its key");
     let numbered = two.with_column("序号", "1");
     assert_eq!(numbered.with_row(&["合计"]).with_row(&["制表人：张三"]).verdicts(), "read read +2");
 }
@@ -151,8 +148,8 @@ fn rows_of_one_key_agree(three: &Sample) {
         assert_eq!(three.set(void, "vali_flag", "0").verdicts(), expected.join(" ") + " +0");
     }
     let is_key =
-        |column: &&Column| kind.layout.key.concat().contains(&column.en) || column.en.ends_with("cert_type");
-    for column in kind.layout.columns.iter().filter(|column| !is_key(column)) {
+        |column: &&Column| kind.key.concat().contains(&column.en) || column.en.ends_with("cert_type");
+    for column in kind.columns.iter().filter(|column| !is_key(column)) {
         let expected = if kind.has_several_rows { "read read read +0" } else { "rejected read rejected +0" };
         assert_eq!(three.set(3, column.en, "7").verdicts(), expected, "{}", column.en);
     }
@@ -178,9 +175,13 @@ fn unread_columns_hide_nothing(two: &Sample) {
     {
         assert_eq!(two.with_column(heading, "已终止").verdicts(), "read read +0", "{heading}");
     }
-    for heading in ["协议状态", "是否暂停", "解除日期", "有效期至", "bindStatus", "end_date"]
+    for heading in
+        ["协议状态", "是否暂停", "解除日期", "有效期至", "bindStatus", "end_date", "del_flag", "审核结果"]
     {
-        two.with_column(heading, "1").assert_refused(heading);
+        match two.kind.required {
+            [] => assert_eq!(two.with_column(heading, "1").verdicts(), "read read +0"),
+            _ => two.with_column(heading, "1").assert_refused(heading),
+        }
     }
     for clue in two.of_type(ColumnType::Money).iter().flat_map(|column| column.clues) {
         let heading = format!("上期{clue}甲");
