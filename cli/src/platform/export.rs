@@ -3,7 +3,9 @@
 use super::cases::Case;
 use crate::cli_error::CliError;
 use crate::progress::Terminal;
-use load::{Table, TableOptions, kinds};
+use gateway::OddNumbers;
+use load::kinds::{self, PERSON};
+use load::{Table, TableOptions};
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -25,7 +27,8 @@ pub fn read(path: &Path) -> Result<Vec<Bill>, CliError> {
     let mut bills = Vec::new();
     Table::open(path, &kinds::PLATFORM_BILLS, TableOptions::for_lookups(None), &Terminal)?.for_each(
         |row| {
-            if let Some(&case) = cases.get(&row.text("certno").to_uppercase()) {
+            let document = row.if_filled(PERSON.number, |_| row.document(PERSON, OddNumbers::Admit))?;
+            if let Some(&case) = document.and_then(|document| cases.get(document.number())) {
                 let number = gateway::bill_in_ledger(&row.id(row.filled("setl_id")?)?);
                 bills.push(Bill {
                     case,
