@@ -52,7 +52,9 @@ def measure(node: LocalNode, file: Path, count: int, *flags: str) -> str:
     command = [node.program, "load", "persons", str(file), "--person-key=person.key", f"--count={count}", *flags]
     start = time.monotonic()
     environment = node.environment("loader/41")
-    load = subprocess.Popen(command, env=environment, cwd=node.folder, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    load = subprocess.Popen(
+        command, env=environment, cwd=node.folder, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL
+    )
     _, status, usage = os.wait4(load.pid, 0)
     if status:
         raise RuntimeError(f"{' '.join(command)} has failed")
@@ -64,7 +66,8 @@ def main() -> None:
     parser.add_argument("program", type=os.path.abspath, help="an optimised gongji")
     parser.add_argument("--rows", type=int, default=1_000_000, help="the rows of the larger file")
     arguments = parser.parse_args()
-    print("| rows | file | `--check` | first load | `--update` without changes | `--update` of persons who take no part |")
+    updates = "`--update` of persons who take no part | `--update` of persons in the ledger"
+    print(f"| rows | file | `--check` | first load | {updates} |")
     print("|---|---|---|---|---|---|")
     for count in arguments.rows // 10, arguments.rows:
         for ending, write in ("csv", write_csv), ("xlsx", write_xlsx):
@@ -75,14 +78,16 @@ def main() -> None:
                 write(file, count)
                 with node.running("data", ["--new"], {}):
                     node.command("person", "new-key", "--out=person.key")
-                    node.command("cluster", "init", f"--voter={NODE}={node.addresses['peers']},{node.addresses['clients']}")
+                    node.command(
+                        "cluster", "init", f"--voter={NODE}={node.addresses['peers']},{node.addresses['clients']}"
+                    )
                     node.command("scheme", "start", "--province=41", "--person-key=person.key", role="national")
                     check = measure(node, file, count, "--check")
                     strangers = measure(node, file, count, "--update")
                     first = measure(node, file, count)
                     known = measure(node, file, count, "--update")
                 size = file.stat().st_size / 2**20
-                print(f"| {count:,} | {ending}, {size:.0f} MiB | {check} | {first} | {known} | {strangers} |", flush=True)
+                print(f"| {count:,} | {ending}, {size:.0f} MiB | {check} | {first} | {strangers} | {known} |")
 
 
 if __name__ == "__main__":
