@@ -5,7 +5,7 @@
 
 use crate::cell::RawCell;
 use crate::header::{Header, csv_reader, filled_cells};
-use crate::input::Input;
+use crate::input::{Input, MAX_ROW_BYTES};
 use crate::kind::{Column, ColumnType, Kind};
 use crate::remarks::{
     is_count, is_note, is_remark_heading, is_total, is_words, named_unit, other_unit, other_unit_error,
@@ -16,9 +16,6 @@ use crate::yuan;
 use csv::StringRecord;
 use std::io::{Chain, Read, Take};
 use std::sync::Arc;
-
-/// The most bytes of a row. Without a limit, a quotation mark without its end would read a whole file into memory.
-pub(crate) const MAX_ROW_BYTES: u64 = 4 << 20;
 
 /// One pass over the rows of a table. Its errors are messages for people, with the line and the column.
 pub struct TableReader {

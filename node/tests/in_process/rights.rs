@@ -115,6 +115,9 @@ fn examples() -> BTreeMap<String, Value> {
         credit["book_credit"]["kind"] = kind.into();
         examples.insert(format!("`book_credit`{label}"), credit.clone());
     }
+    let mut comparison = examples["`report_export`"].clone();
+    comparison["report_export"]["table"] = "EXPORT_TABLE_BOOK".into();
+    examples.insert("`report_export` (`EXPORT_TABLE_BOOK`)".into(), comparison);
     let mut funding = examples.remove("`fund_quota`").expect("an example");
     for (label, imported) in [("", false), (" (`imported`)", true)] {
         funding["fund_quota"]["imported"] = imported.into();

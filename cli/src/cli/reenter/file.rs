@@ -26,6 +26,7 @@ impl TillFile {
     pub fn read(path: &Path, key: &PersonKey, no_family_aid: bool) -> Result<TillFile, CliError> {
         let table =
             Table::open(path, &kinds::TILL_ROWS, TableOptions::for_lookups(Some(key.clone())), &Terminal)?;
+        table.check_not_cut()?;
         let refuse = |cause| Err(table.read_error(cause));
         if !no_family_aid && !table.header().has(FAMILY_AID) {
             return refuse(tr!(

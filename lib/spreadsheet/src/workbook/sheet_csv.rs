@@ -1,7 +1,7 @@
 //! Writes the cells of a sheet as csv, whose lines are the rows of the sheet.
 
 use super::{MERGED_MARKER, damaged, too_large};
-use crate::reader::MAX_ROW_BYTES;
+use crate::input::MAX_ROW_BYTES;
 use calamine::Dimensions;
 use std::io::{self, Write};
 use std::ops::Range;

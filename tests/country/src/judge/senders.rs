@@ -75,7 +75,7 @@ fn is_job_of(name: &str, caller: &str) -> bool {
         Some("institution") => &["gateway", "institution"],
         Some("person") => &["platform"],
         Some("node") => &["node"],
-        _ => &["staff", "bridge", "agency"],
+        _ => &["staff", "bridge", "loader", "agency"],
     };
     name.split('/').next().is_some_and(|kind| kinds.contains(&kind))
 }
