@@ -1,6 +1,6 @@
 //! Compares a pseudonymisation key with those that the ledger has. Under another key, every person looks like a stranger.
 
-use client::{Client, Error};
+use client::{Client, Error, KeyStatus};
 use i18n::tr;
 use identity::PersonKey;
 use runtime::{CliError, Exit};
@@ -19,14 +19,10 @@ pub enum KeyFault {
 /// # Errors
 /// The nodes do not answer, or refuse the reader.
 pub async fn fault_of(key: &PersonKey, client: &Client) -> Result<Option<KeyFault>, Error> {
-    let keys = match client.person_keys().await {
-        Err(Error::Rejected { code: tonic::Code::Unimplemented, .. }) => return Ok(None),
-        keys => keys?.value,
-    };
-    Ok(if keys.fingerprints.is_empty() {
-        keys.is_required.then_some(KeyFault::NoneRecorded)
-    } else {
-        (!keys.fingerprints.contains(&key.fingerprint())).then_some(KeyFault::Other)
+    Ok(match client.key_status(&key.fingerprint()).await? {
+        KeyStatus::Recorded | KeyStatus::NotRequired => None,
+        KeyStatus::NoneRecorded => Some(KeyFault::NoneRecorded),
+        KeyStatus::Foreign => Some(KeyFault::Other),
     })
 }
 

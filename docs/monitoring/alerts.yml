@@ -218,6 +218,12 @@ groups:
         annotations:
           summary: "Patients with donors pay cash at an institution of province {{ $labels.province }} that the ledger lacks"
           next: "The node's log names the code. Load the province's institutions: docs/institutions.md"
+      - alert: GongjiWrongPersonKey
+        expr: increase(gongji_wrong_person_keys_total[10m]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "A client of {{ $labels.instance }} has another pseudonymisation key than the ledger, so its patients get no aid"
+          next: "The node's log names its certificate. Give it the key that is in use: docs/persons.md"
       - alert: GongjiCatchingUp
         expr: >-
           max by (province) (gongji_catching_up{scope="national"} or (gongji_catching_up and on (province) gongji_node_info)) > 0

@@ -6,12 +6,11 @@ use crate::front::is_kept_by_ledger;
 use crate::front::rule_check::{MIN_RULE_LEVEL, has_old_rules};
 use crate::handler::{Credentials, Gateway};
 use crate::ids;
-use crate::key_status::KeyStatus;
 use crate::ledger::LedgerClient;
 use crate::monitor::Monitor;
 use crate::settings::Settings;
 use crate::upstream::{Handshake, Upstream};
-use client::{Client, Reason};
+use client::{Client, KeyStatus, Reason};
 use i18n::tr;
 use runtime::{CliError, Exit};
 use std::collections::BTreeMap;
@@ -85,7 +84,7 @@ impl Gateway {
         }
 
         let mut warnings = Vec::new();
-        match KeyStatus::ask(&client, &settings.person_key()?).await.map_err(|_| unanswered())? {
+        match client.key_status(&settings.person_key()?.fingerprint()).await.map_err(|_| unanswered())? {
             KeyStatus::Recorded => {}
             KeyStatus::Foreign => return Err(foreign_key()),
             KeyStatus::NoneRecorded | KeyStatus::NotRequired => warnings.push(tr!(

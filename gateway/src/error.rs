@@ -43,6 +43,12 @@ impl GatewayError {
         GatewayError::Refused { reason: Reason::CallerNotYours, text }
     }
 
+    /// The reason why a gateway with another key gives no aid.
+    pub fn wrong_key() -> GatewayError {
+        let text = "网关的人员密钥与共济账本不一致，请联系经办机构".to_owned();
+        GatewayError::Refused { reason: Reason::WrongPersonKey, text }
+    }
+
     /// True if the ledger or the platform has given no decision.
     pub fn is_unreachable(&self) -> bool {
         matches!(self, GatewayError::NotSent | GatewayError::Unknown)
@@ -77,6 +83,7 @@ impl From<Error> for GatewayError {
                 GatewayError::invalid_field(name, "不正确")
             }
             Error::Rejected { reason: Some(Reason::CallerNotYours), .. } => GatewayError::not_served(),
+            Error::Rejected { reason: Some(Reason::WrongPersonKey), .. } => GatewayError::wrong_key(),
             Error::Rejected { reason: Some(reason), .. } => {
                 GatewayError::refused(format!("共济账本不受理本网关的请求[{}]", reason.as_str_name()))
             }

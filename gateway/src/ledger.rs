@@ -146,6 +146,11 @@ impl LedgerClient {
         LedgerClient { patient: patient.unwrap_or_default(), ..self }
     }
 
+    /// Lets the ledger refuse the calls if it lacks the key with this fingerprint.
+    pub fn with_person_key(self, fingerprint: &str) -> LedgerClient {
+        LedgerClient { client: self.client.with_person_key(fingerprint), ..self }
+    }
+
     /// Lets the ledger refuse a message whose id has the national form and a wrong time, as a platform does.
     pub fn strict(self) -> LedgerClient {
         LedgerClient { is_strict: true, ..self }

@@ -10,6 +10,7 @@
 //! * `answer` reads and edits the platform's answers. `content` decodes bodies, and `redirect` keeps redirects at the gateway.
 //! * `person` finds the ids of the patients whom the platform names, with a key that `key_status` compares with the ledger's.
 //! * [`check`] examines settings before they are used.
+//! * `test_ledger` keeps a sandbox away from a real ledger.
 //! * `archive` reads and writes files, and `budget` limits the memory of all that are in progress.
 //! * `patient_locks` serializes the messages about one patient.
 //! * `monitor`, `trace` and `incidents` have the metrics and the log lines.
@@ -33,7 +34,6 @@ mod fuzz_messages;
 mod handler;
 pub mod ids;
 mod incidents;
-mod key_status;
 mod ledger;
 mod lost_days;
 mod members;
@@ -49,11 +49,12 @@ mod sandbox;
 mod server;
 mod settings;
 pub mod signature;
+mod test_ledger;
 mod trace;
 mod upstream;
 
 pub use handler::{Gateway, example};
 pub use identity::{DocumentFault, IdentityDocument, OddNumbers, PersonKey, half_width};
 pub use ids::{bill as bill_in_ledger, position as sandbox_position};
-pub use key_status::KeyStatus;
 pub use settings::Settings;
+pub use test_ledger::has_scheme_started;

@@ -3,7 +3,6 @@
 use crate::budget::{LARGE_MESSAGE_BYTES, MESSAGE_COPIES, Reservation};
 use crate::front::Front;
 use crate::handler::{Gateway, Peer};
-use crate::key_status::KeyStatus;
 use crate::refusal::Refusal;
 use crate::settings::MIB;
 use axum::Router;
@@ -12,6 +11,7 @@ use axum::extract::Request;
 use axum::http::{HeaderValue, Method, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use bytes::{Bytes, BytesMut};
+use client::KeyStatus;
 use futures::future::BoxFuture;
 use http_body_util::BodyExt;
 use hyper::body::{Body as _, Incoming};
@@ -310,7 +310,9 @@ impl Server {
                 Some(([(header::CONTENT_TYPE, OPEN_METRICS)], self.metrics().await).into_response())
             }
             "/metrics" => Some(StatusCode::NOT_FOUND.into_response()),
-            _ => None,
+            path => {
+                runtime::removed::step(path).map(|step| (StatusCode::NOT_FOUND, step + "\n").into_response())
+            }
         }
     }
 
@@ -384,6 +386,11 @@ mod tests {
         let (server, _port) = server().await;
         let page = server.page(&Uri::from_static("/livez"), MetricsAccess::Hidden).await.expect("a page");
         assert_eq!(page.status(), StatusCode::OK);
+
+        let page = server.page(&Uri::from_static("/healthz"), MetricsAccess::Hidden).await.expect("a page");
+        assert_eq!(page.status(), StatusCode::NOT_FOUND);
+        let text = page.into_body().collect().await.expect("a body").to_bytes();
+        assert!(String::from_utf8_lossy(&text).contains("use /livez"), "{text:?}");
     }
 
     #[tokio::test(start_paused = true)]

@@ -301,6 +301,16 @@ tests:
         eval_time: 12m
         exp_samples: [{ labels: '{province="41"}', value: 1 }]
       - { expr: 'ALERTS{alertname="GongjiInstitutionUnknown"}', eval_time: 80m, exp_samples: [] }
+  - name: a client with another key
+    interval: 1m
+    input_series:
+      - { series: 'gongji_wrong_person_keys_total{instance="a"}', values: '0x9 1x30' }
+      - { series: 'gongji_wrong_person_keys_total{instance="b"}', values: '0x40' }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="GongjiWrongPersonKey",alertstate="firing"})
+        eval_time: 12m
+        exp_samples: [{ labels: '{instance="a"}', value: 1 }]
+      - { expr: 'ALERTS{alertname="GongjiWrongPersonKey"}', eval_time: 30m, exp_samples: [] }
   - name: a backup without a test restore
     interval: 1m
     input_series:

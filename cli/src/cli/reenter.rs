@@ -10,10 +10,10 @@ use checks::{
     reported_too_early,
 };
 use client::trust::Purpose;
-use client::{Caller, Client, NotDone, Reason};
+use client::{Caller, Client, KeyStatus, NotDone, Reason};
 use file::TillFile;
 use gateway::reentry::{Difference, Doubt, Hold, Interruption, Report, last_restore, reenter};
-use gateway::{KeyStatus, check, ids};
+use gateway::{check, ids};
 use operator::connect::{Nodes, connect};
 use operator::show::{self, Output};
 use serde_json::json;

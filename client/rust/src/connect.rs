@@ -3,7 +3,7 @@
 use crate::caller::Caller;
 use crate::endpoints::{ConnectError, Endpoints, Nodes, endpoint_of, is_insecure};
 use crate::error::Error;
-use crate::metadata::StaffMetadata;
+use crate::metadata::Metadata;
 use crate::trust::{Keyring, Name, Purpose};
 use proto::v1 as pb;
 use proto::v1::consistency::Level;
@@ -54,8 +54,8 @@ pub struct Client {
     pub(crate) caller: Option<Caller>,
     pub(crate) consistency: Consistency,
     pub(crate) settings: ConnectSettings,
-    /// The members of staff that each call names.
-    pub(crate) staff: StaffMetadata,
+    /// The members of staff and the key that each call names.
+    pub(crate) metadata: Metadata,
 }
 
 /// The timeouts of a client.
@@ -135,7 +135,7 @@ impl Client {
             nodes: Arc::new(nodes),
             caller: None,
             consistency: Consistency::default(),
-            staff: StaffMetadata::default(),
+            metadata: Metadata::default(),
             settings: ConnectSettings {
                 deadline: DEFAULT_DEADLINE,
                 attempt_timeout: DEFAULT_ATTEMPT_TIMEOUT,
@@ -170,18 +170,24 @@ impl Client {
     /// Returns a client that names the clerk for whom an agency's program sends its transactions. The ledger
     /// records this [login](crate::trust::is_login) beside the certificate.
     pub fn sent_by(&self, login: &str) -> Client {
-        Client { staff: self.staff.with(proto::STAFF, login), ..self.clone() }
+        Client { metadata: self.metadata.with(proto::STAFF, login), ..self.clone() }
     }
 
     /// Returns a client that names the second person, who has approved its transactions.
     pub fn approved_by(&self, login: &str) -> Client {
-        Client { staff: self.staff.with(proto::APPROVER, login), ..self.clone() }
+        Client { metadata: self.metadata.with(proto::APPROVER, login), ..self.clone() }
     }
 
     /// Returns a client that makes every call under the name of a member of staff or of a reader, with exactly that
     /// person's rights. This needs the certificate of the agency's desk, such as `desk/32`.
     pub fn on_behalf_of(&self, name: &Name) -> Client {
-        Client { staff: self.staff.with(proto::ON_BEHALF_OF, &name.to_string()), ..self.clone() }
+        Client { metadata: self.metadata.with(proto::ON_BEHALF_OF, &name.to_string()), ..self.clone() }
+    }
+
+    /// Returns a client that states the fingerprint of the pseudonymisation key with which you compute the ids of persons.
+    /// If the ledger has only other keys, each call fails with [`WrongPersonKey`](crate::Reason::WrongPersonKey).
+    pub fn with_person_key(&self, fingerprint: &str) -> Client {
+        Client { metadata: self.metadata.with(proto::KEY_FINGERPRINT, fingerprint), ..self.clone() }
     }
 
     /// Returns a client with the certificate for the caller of a transaction.
@@ -192,9 +198,9 @@ impl Client {
         }
     }
 
-    /// True if both clients use the same certificate, and name the same staff. Then their transactions may share a message.
+    /// True if both clients use the same certificate, and name the same staff and key. Then their transactions may share a message.
     pub fn shares_connections(&self, other: &Client) -> bool {
-        Arc::ptr_eq(&self.endpoints, &other.endpoints) && self.staff == other.staff
+        Arc::ptr_eq(&self.endpoints, &other.endpoints) && self.metadata == other.metadata
     }
 
     /// Returns a client with the certificate of an operator.

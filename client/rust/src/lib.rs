@@ -70,6 +70,7 @@ mod http;
 mod metadata;
 mod operate;
 mod outcome;
+mod person_key;
 pub mod proof;
 mod prove;
 mod query;
@@ -92,6 +93,7 @@ pub use connect::{Client, Consistency};
 pub use error::Error;
 pub use feed::{Feed, FeedPage};
 pub use outcome::{NotDone, Outcome, Raise, Receipt, Refused};
+pub use person_key::KeyStatus;
 pub use proto::catalogue::{ReasonText, text as explain};
 /// The messages of the API, for methods that this SDK does not wrap.
 pub use proto::v1;

@@ -1,4 +1,4 @@
-//! The metadata in which a call names members of staff.
+//! The metadata in which a call names members of staff, and the key of its ids.
 
 use std::collections::BTreeMap;
 use tonic::Request;
@@ -6,14 +6,14 @@ use tonic::metadata::{AsciiMetadataValue, MetadataValue};
 
 /// The values by their keys, such as [`proto::APPROVER`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct StaffMetadata(BTreeMap<&'static str, AsciiMetadataValue>);
+pub(crate) struct Metadata(BTreeMap<&'static str, AsciiMetadataValue>);
 
-impl StaffMetadata {
+impl Metadata {
     /// The same with one more value. One that no header can carry becomes one that the node refuses.
-    pub(crate) fn with(&self, key: &'static str, value: &str) -> StaffMetadata {
+    pub(crate) fn with(&self, key: &'static str, value: &str) -> Metadata {
         let mut values = self.0.clone();
         values.insert(key, value.parse().unwrap_or(MetadataValue::from_static("?")));
-        StaffMetadata(values)
+        Metadata(values)
     }
 
     pub(crate) fn add_to<T>(&self, mut request: Request<T>) -> Request<T> {

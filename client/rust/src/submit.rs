@@ -45,9 +45,12 @@ impl Client {
             let seal = self.endpoints.seal(&mut transactions);
             let [transaction] = transactions;
             let message = EncodedRequest { transaction, seal };
-            let response: pb::SubmitResponse =
-                unary(channel, "/gongji.v1.Ledger/Submit", self.staff.add_to(with_timeout(message, timeout)))
-                    .await?;
+            let response: pb::SubmitResponse = unary(
+                channel,
+                "/gongji.v1.Ledger/Submit",
+                self.metadata.add_to(with_timeout(message, timeout)),
+            )
+            .await?;
             match response.result.and_then(|result| outcome::from_proto(request, result)) {
                 Some(result) => Ok(result),
                 None => Err(Status::unknown("the answer is not about this transaction")),
@@ -171,7 +174,7 @@ impl Client {
             let response: EncodedResults = unary(
                 channel,
                 "/gongji.v1.Ledger/SubmitBatch",
-                self.staff.add_to(with_timeout(message, timeout)),
+                self.metadata.add_to(with_timeout(message, timeout)),
             )
             .await?;
             let requests = pending.iter().map(|position| batch[*position].request);
@@ -242,7 +245,7 @@ impl Client {
 
     /// Builds a query with a timeout, and with the person for whom the platform or a desk asks.
     pub(crate) fn request<T>(&self, message: T, timeout: Duration) -> Request<T> {
-        let mut request = self.staff.add_to(with_timeout(message, timeout));
+        let mut request = self.metadata.add_to(with_timeout(message, timeout));
         if let Some(Caller::Person(person)) = &self.caller {
             // The node must refuse a wrong id. Without one, the app would get the events of all persons.
             let person = person.parse().unwrap_or(tonic::metadata::MetadataValue::from_static("?"));

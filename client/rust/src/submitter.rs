@@ -410,8 +410,8 @@ impl Driver {
             job.may_have_reached = true;
             self.waiting.push_front(job);
         }
-        if status::reason_of(status) == Some(Reason::MethodNotYours) {
-            // The certificate does not allow such a stream.
+        if matches!(status::reason_of(status), Some(Reason::MethodNotYours | Reason::WrongPersonKey)) {
+            // The certificate or the key does not allow such a stream.
             for job in std::mem::take(&mut self.waiting) {
                 if job.may_have_reached {
                     job.expire(&self.last_error)
@@ -436,7 +436,7 @@ async fn open_stream(
     batches: ReceiverStream<EncodedStreamBatch>,
 ) -> Result<(Streaming<EncodedStreamResults>, Arc<Cluster>), Status> {
     let cluster = client.nodes.succession.admit(target).await?;
-    let batches = client.staff.add_to(Request::new(batches));
+    let batches = client.metadata.add_to(Request::new(batches));
     let mut grpc = Grpc::new(target.channel.clone()).max_decoding_message_size(MAX_RESPONSE_BYTES);
     grpc.ready().await.map_err(|error| Status::from_error(error.into()))?;
     let codec = ProstCodec::<EncodedStreamBatch, EncodedStreamResults>::default();

@@ -1,4 +1,5 @@
-//! Asks whether a patient has donors, without the leader: at the province's own node, or at another one if that is not current.
+//! Asks whether a patient has donors, without the leader: at the node that has last answered, or at another one if that is
+//! not current.
 
 use super::read_timeout::FAIL_FAST_TIMEOUT;
 use crate::person::Patient;
@@ -6,6 +7,8 @@ use client::{Client, Consistency};
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use parking_lot::Mutex;
+use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 /// The position of the province's own node.
@@ -25,26 +28,24 @@ pub struct DonorCheck {
     pub is_stale: bool,
 }
 
-/// The result of the last search for a current node.
-#[derive(Clone, Copy, Debug)]
-enum Search {
-    Found { node: usize },
-    Failed { at: Instant },
-}
-
 #[derive(Debug)]
 pub struct DonorChecks {
     nodes: Vec<Client>,
-    /// None while the own node is current.
-    last_search: Mutex<Option<Search>>,
+    key_fingerprint: String,
+    /// The node that has given the last current answer.
+    last_node: AtomicUsize,
+    /// The time of the last search, unless that has found a node.
+    searched_at: Mutex<Option<Instant>>,
 }
 
 impl DonorChecks {
-    pub fn new(client: &Client) -> Result<DonorChecks, client::Error> {
+    pub fn new(client: &Client, key_fingerprint: String) -> Result<DonorChecks, client::Error> {
         let local = |node: Client| node.reading(Consistency::Local).within(FAIL_FAST_TIMEOUT);
         Ok(DonorChecks {
             nodes: client.each_node()?.into_iter().map(local).collect(),
-            last_search: Mutex::default(),
+            key_fingerprint,
+            last_node: AtomicUsize::new(OWN_NODE),
+            searched_at: Mutex::default(),
         })
     }
 
@@ -54,40 +55,34 @@ impl DonorChecks {
     }
 
     /// Returns a current answer if any node gives one, or else the own node's stale one. A node gives none if it is down,
-    /// empty, catching up, removed, or too old for the query.
+    /// empty, catching up or removed, or if the ledger has another key.
     pub async fn check(&self, patient: &Patient) -> Option<DonorCheck> {
-        let own = self.ask(OWN_NODE, patient, FAIL_FAST_TIMEOUT).await;
-        if own.is_some_and(|check| !check.is_stale) {
-            *self.last_search.lock() = None;
-            return own;
+        // The own node is nearest. So it answers first once it is back, and nobody waits for it until then.
+        let usual = BTreeSet::from([OWN_NODE, self.last_node.load(Ordering::Relaxed)]);
+        let mut check = self.ask_at_once(usual, patient, FAIL_FAST_TIMEOUT).await;
+        if check.is_none_or(|check| check.is_stale) {
+            check = self.search(patient).await.or(check);
         }
-        self.ask_others(patient).await.or(own)
+        if let Some(current) = check.filter(|check| !check.is_stale) {
+            self.last_node.store(current.node, Ordering::Relaxed);
+        }
+        check
     }
 
-    async fn ask_others(&self, patient: &Patient) -> Option<DonorCheck> {
-        let last_found = match &mut *self.last_search.lock() {
-            Some(Search::Failed { at }) if at.elapsed() < SEARCH_INTERVAL => return None,
-            Some(Search::Failed { at }) => {
-                *at = Instant::now();
-                None
-            }
-            Some(Search::Found { node }) => Some(*node),
-            None => None,
-        };
-        if let Some(check) = self.first_current(last_found, patient, FAIL_FAST_TIMEOUT).await {
-            return Some(check);
+    /// Asks all other nodes, unless that has just failed.
+    async fn search(&self, patient: &Patient) -> Option<DonorCheck> {
+        match &mut *self.searched_at.lock() {
+            Some(at) if at.elapsed() < SEARCH_INTERVAL => return None,
+            Some(at) => *at = Instant::now(),
+            None => {}
         }
-
-        let found = self.first_current(OWN_NODE + 1..self.nodes.len(), patient, SEARCH_TIMEOUT).await;
-        *self.last_search.lock() = Some(match found {
-            Some(check) => Search::Found { node: check.node },
-            None => Search::Failed { at: Instant::now() },
-        });
+        let found = self.ask_at_once(OWN_NODE + 1..self.nodes.len(), patient, SEARCH_TIMEOUT).await;
+        *self.searched_at.lock() = found.is_none().then(Instant::now);
         found
     }
 
-    /// Asks some nodes at once.
-    async fn first_current(
+    /// Returns the first current answer of some nodes, or else the own node's stale one.
+    async fn ask_at_once(
         &self,
         nodes: impl IntoIterator<Item = usize>,
         patient: &Patient,
@@ -95,20 +90,23 @@ impl DonorChecks {
     ) -> Option<DonorCheck> {
         let mut answers: FuturesUnordered<_> =
             nodes.into_iter().map(|node| self.ask(node, patient, timeout)).collect();
-        loop {
-            if let Some(check) = answers.next().await?.filter(|check| !check.is_stale) {
-                return Some(check);
+        let mut own = None;
+        while let Some(answer) = answers.next().await {
+            match answer {
+                Some(check) if !check.is_stale => return answer,
+                Some(check) if check.node == OWN_NODE => own = answer,
+                _ => {}
             }
         }
+        own
     }
 
     async fn ask(&self, node: usize, patient: &Patient, timeout: Duration) -> Option<DonorCheck> {
-        let client = self.nodes[node].within(timeout);
+        let client = self.nodes[node].within(timeout).with_person_key(&self.key_fingerprint);
         let mut check = DonorCheck { node, ..DonorCheck::default() };
         for person in &patient.ids {
             let found = client.check_donors(person.to_string()).await.ok()?;
-            // An empty node of 0.5.0 answers, too.
-            let header = found.header.filter(|header| header.index > 0)?;
+            let header = found.header?;
             check.may_have_aid |= found.may_have_aid;
             check.is_stale |= header.age_ms > proto::MAX_DONOR_CHECK_AGE_MS;
         }

@@ -3,16 +3,13 @@
 //! With another key, the gateway finds no patient in the ledger, and would take all of them for patients without donors.
 
 use crate::error::GatewayError;
-use crate::key_status::KeyStatus;
-use client::Client;
+use client::{Client, KeyStatus};
 use identity::PersonKey;
 use parking_lot::Mutex;
 use std::time::Duration;
 
 /// The time between two checks.
-const KEY_CHECK_INTERVAL: Duration = Duration::from_secs(5);
-/// The same below rule level 9. A node of 0.6.0 logs each check as a forbidden call.
-const RARE_CHECK_INTERVAL: Duration = Duration::from_secs(60);
+pub const KEY_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// The timeout of a check. Hospitals wait for the first one.
 pub const KEY_CHECK_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -29,14 +26,9 @@ impl KeyCheck {
         self.status() == Some(KeyStatus::Foreign)
     }
 
-    /// The time until the next check.
-    pub fn interval(&self) -> Duration {
-        if self.status() == Some(KeyStatus::NotRequired) { RARE_CHECK_INTERVAL } else { KEY_CHECK_INTERVAL }
-    }
-
     /// Asks the ledger, and logs a change. Without an answer, the last one holds.
     pub async fn refresh(&self, client: &Client, key: &PersonKey) {
-        let Ok(status) = KeyStatus::ask(client, key).await else { return };
+        let Ok(status) = client.key_status(&key.fingerprint()).await else { return };
         if self.0.lock().replace(status) == Some(status) {
             return;
         }
@@ -51,11 +43,6 @@ impl KeyCheck {
             KeyStatus::NotRequired => {}
         }
     }
-}
-
-/// The reason why a gateway with another key gives no aid.
-pub fn aid_needs_key() -> GatewayError {
-    GatewayError::refused("网关的人员密钥与共济账本不一致，请联系经办机构")
 }
 
 /// The refusal of a cancellation with aid by a gateway with another key.

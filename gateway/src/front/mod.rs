@@ -32,7 +32,6 @@ use crate::content::Content;
 use crate::error::GatewayError;
 use crate::fields::Fields;
 use crate::incidents::{Incident, Incidents, report};
-use crate::key_status::KeyStatus;
 use crate::ledger::LedgerClient;
 use crate::message::{Charset, MoneyTransaction, Quirks, REVERSAL, Request};
 use crate::patient_locks::PatientLocks;
@@ -44,10 +43,10 @@ use crate::{clock, trace};
 use axum::http::HeaderValue;
 use axum::http::request::Parts;
 use bytes::Bytes;
-use client::Client;
+use client::{Client, KeyStatus};
 use donors::DonorChecks;
 use double_spending::DoubleSpendingCheck;
-use key_check::{KEY_CHECK_TIMEOUT, KeyCheck};
+use key_check::{KEY_CHECK_INTERVAL, KEY_CHECK_TIMEOUT, KeyCheck};
 use parking_lot::RwLock;
 use read_timeout::{LEDGER_TIMEOUT, ReadTimeout};
 use rule_check::RuleCheck;
@@ -157,7 +156,7 @@ impl Front {
     ) -> Result<Front, client::Error> {
         Ok(Front {
             client: client.within(LEDGER_TIMEOUT),
-            donors: DonorChecks::new(&client)?,
+            donors: DonorChecks::new(&client, persons.key.fingerprint())?,
             cancellation_settings: RwLock::new(settings.into()),
             upstream,
             persons,
@@ -204,7 +203,7 @@ impl Front {
         institutions.for_each(|institution| self.double_spending.add_institution(institution));
         let watch_key = async {
             loop {
-                tokio::time::sleep(self.key_check.interval()).await;
+                tokio::time::sleep(KEY_CHECK_INTERVAL).await;
                 self.refresh_checks().await;
             }
         };

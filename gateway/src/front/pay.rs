@@ -1,7 +1,6 @@
 //! The ledger pays what the platform has left to pay in cash, or forecasts it.
 
 use super::donors::DonorCheck;
-use super::key_check::aid_needs_key;
 use super::read_timeout::LEDGER_TIMEOUT;
 use super::rule_check::needs_newer_rules;
 use super::unaided::AidStatus;
@@ -98,8 +97,16 @@ impl Front {
             Some(_) if self.rule_check.is_too_old() => {
                 aid_paid_before(ledger, &share, needs_newer_rules()).await
             }
-            Some(patient) => aid_of_patient(ledger, request, id, patient, &mut share).await,
-            None if has_foreign_key => aid_paid_before(ledger, &share, aid_needs_key()).await,
+            Some(patient) => {
+                let with_key = ledger.clone().with_person_key(&self.person_key());
+                match aid_of_patient(&with_key, request, id, patient, &mut share).await {
+                    Err(error) if error.is(Reason::WrongPersonKey) => {
+                        aid_paid_before(ledger, &share, error).await
+                    }
+                    paid => paid,
+                }
+            }
+            None if has_foreign_key => aid_paid_before(ledger, &share, GatewayError::wrong_key()).await,
             None => aid_paid_before(ledger, &share, unknown_patient(&info)).await,
         };
         let status = match paid {
@@ -123,7 +130,7 @@ impl Front {
             Err(error) => {
                 let message = match (&error, patient) {
                     (GatewayError::NotSent, _) => "the ledger cannot be reached, so a share stays cash",
-                    _ if has_foreign_key => {
+                    _ if has_foreign_key || error.is(Reason::WrongPersonKey) => {
                         "the ledger has another key than the gateway, so a share stays cash"
                     }
                     (_, None) => "no answer has named the patient's certificate, so a share stays cash",

@@ -194,6 +194,9 @@ fn add_work(metrics: &mut Metrics, shared: &Shared) {
         help,
         ConstCounter::new(shared.counters.stale_donor_checks.lock().total),
     );
+    let help = "Calls that were refused because the client has another pseudonymisation key";
+    let wrong_keys = shared.counters.wrong_person_keys.lock().total;
+    metrics.0.register("wrong_person_keys", help, ConstCounter::new(wrong_keys));
     // A series begins at zero, so that its first increase is seen.
     let unknown = ledger::Province::ALL.map(|code| {
         let counted = shared.counters.unknown_institutions.lock();

@@ -28,7 +28,8 @@
 //! # Authorization
 //!
 //! `crate::trust::identity` has the permissions of each certificate for each method. `authorization` decides
-//! for which callers a sender may act, and which records it may read.
+//! for which callers a sender may act, and which records it may read. `person_key` refuses a client with another
+//! pseudonymisation key.
 //!
 //! # Overload
 //!
@@ -75,6 +76,7 @@ mod long_answer;
 pub(crate) mod metrics;
 mod node_status;
 pub mod peer;
+mod person_key;
 mod prove;
 pub mod query;
 mod redaction;

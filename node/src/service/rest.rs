@@ -59,13 +59,19 @@ const FEED_PAGE_PATH: &str = "/v1/events";
 const MISSING_REQUEST_ID: &str = "is missing: GET /v1/request-id makes one. Store it before you send the transaction, and send the \
                      same one whenever you try again. Then nothing is paid twice";
 
+/// The ends of the paths that a release has removed, in gRPC and in HTTP, each with the step to take.
+const REMOVED_PATHS: [(&str, &str); 2] = [
+    ("/gongji.v1.Query/ListRisks", "ListRisks was removed: use ListAid"),
+    ("/risks", "this path was removed: use /v2/months/{month}/aid"),
+];
+
 /// The description of all routes.
 const OPENAPI: &str = include_str!("../../../docs/openapi.json");
 
 /// Creates the routes for reading. Their requests must come through a port, which authenticates the client.
 pub(crate) fn routes(services: &LimitedRoutes) -> Router {
-    let unknown = async || {
-        let detail = "there is nothing at this path: /openapi.json has all of them";
+    let unknown = async |uri: http::Uri| {
+        let detail = removal(&uri).unwrap_or("there is nothing at this path: /openapi.json has all of them");
         response::error_response(&Status::not_found(detail))
     };
     let description = async || ([("content-type", "application/json")], OPENAPI);
@@ -90,6 +96,11 @@ pub(crate) fn routes(services: &LimitedRoutes) -> Router {
         };
         with_route(router, &path, get(handler))
     })
+}
+
+/// The step to take if a path was removed.
+fn removal(uri: &http::Uri) -> Option<&'static str> {
+    REMOVED_PATHS.iter().find(|(end, _)| uri.path().ends_with(end)).map(|(_, step)| *step)
 }
 
 /// Adds a route below each version's prefix.
@@ -150,7 +161,10 @@ impl Service<http::Request<Body>> for ClientRoutes {
     fn call(&mut self, request: http::Request<Body>) -> Self::Future {
         let content_type = request.headers().get("content-type");
         if content_type.is_some_and(|content_type| content_type.as_bytes().starts_with(b"application/grpc")) {
-            return self.grpc.call(request);
+            return match removal(request.uri()) {
+                Some(step) => Box::pin(std::future::ready(Ok(Status::unimplemented(step).into_http()))),
+                None => self.grpc.call(request),
+            };
         }
         let ClientRoutes { grpc, mut json } = self.clone();
         Box::pin(async move {

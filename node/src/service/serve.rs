@@ -1,5 +1,6 @@
 //! Serves the gRPC services at the node's two ports.
 
+use super::person_key::WithKeyCheck;
 use super::{MAX_API_MESSAGE_BYTES, cluster::ClusterService, deadline::WithDeadline};
 use super::{ledger::LedgerService, peer::PeerService, query::QueryService, rest::ClientRoutes};
 use crate::listener::{self, Connection, LimitedRoutes};
@@ -63,8 +64,9 @@ pub(crate) fn client_services(shared: Arc<Shared>) -> LimitedRoutes {
     let removed = shared.consensus.removed.subscribe();
     let ledger = LedgerServer::new(LedgerService::new(shared.clone()))
         .max_decoding_message_size(MAX_API_MESSAGE_BYTES);
-    let routes = Routes::new(WithDeadline(ledger))
-        .add_service(WithDeadline(QueryServer::new(QueryService::new(shared.clone()))))
+    let query = QueryServer::new(QueryService::new(shared.clone()));
+    let routes = Routes::new(WithDeadline(WithKeyCheck(ledger, shared.clone())))
+        .add_service(WithDeadline(WithKeyCheck(query, shared.clone())))
         .add_service(WithDeadline(ClusterServer::new(ClusterService::new(shared))))
         .add_service(health_service)
         .add_service(reflection_v1)

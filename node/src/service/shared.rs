@@ -84,6 +84,8 @@ pub(crate) struct Counters {
     pub stale_donor_checks: Mutex<LogThrottle>,
     /// Counts the dry runs at institutions that are not registered, by their province's code.
     pub unknown_institutions: Mutex<BTreeMap<u8, LogThrottle>>,
+    /// Counts the calls that were refused for their pseudonymisation key.
+    pub wrong_person_keys: Mutex<LogThrottle>,
     /// The number of open watches, feeds and reads of the log.
     pub journal_readers: AtomicU64,
     /// The payments of the last two minutes, as far as somebody has asked.
@@ -146,8 +148,7 @@ impl Shared {
             .seals
             .as_deref()
             .filter(|seals| seals.demanded_from().is_some_and(|from| expected_index >= from))?;
-        let has_genesis = self.state.applied().time.0 > 0;
-        has_genesis.then_some(seals)
+        self.has_genesis().then_some(seals)
     }
 
     /// True if this node is fit, and can decide transactions and answer every query now, by itself or through
@@ -159,8 +160,35 @@ impl Shared {
     }
 
     /// Waits until this node's state has the requested consistency. The default is linearizable.
+    ///
+    /// A node that has no ledger yet never answers by itself. Its caller would take that for true of the cluster.
     pub async fn wait_until_fresh(&self, consistency: Option<&pb::Consistency>) -> Result<(), Status> {
-        Ok(self.reads.wait(freshness(consistency)).await?)
+        if self.is_joining() {
+            return Err(status::status(Reason::NotFormed, ""));
+        }
+        let freshness = freshness(consistency);
+        if freshness != Freshness::Linearizable && !self.has_genesis() {
+            self.reads.wait(Freshness::Linearizable).await?;
+        }
+        Ok(self.reads.wait(freshness).await?)
+    }
+
+    /// The consistency with which a node that is empty, catching up or removed does not answer. A node answers alone only
+    /// after a leader with a quorum has told it, since its start, how far the log goes.
+    pub fn caught_up(&self) -> pb::Consistency {
+        use pb::consistency::Level;
+        let status = self.consensus.status();
+        let confirmed = self.tasks.health.progress.committed.load(Ordering::Relaxed);
+        let level = if confirmed > 0 && status.members.contains_key(&status.node) {
+            Level::AtLeast(confirmed.max(status.committed))
+        } else {
+            Level::Linearizable(pb::Linearizable {})
+        };
+        pb::Consistency { level: Some(level) }
+    }
+
+    fn has_genesis(&self) -> bool {
+        self.state.applied().time.0 > 0
     }
 
     /// The header of every response to a query.

@@ -22,6 +22,7 @@ mod idempotency;
 mod jobs;
 mod lanes;
 mod nation;
+mod no_false_answers;
 mod paging;
 mod permissions;
 mod postings;

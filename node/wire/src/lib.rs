@@ -65,7 +65,7 @@ pub use policy::{policy_from_proto, policy_to_proto};
 pub use records::*;
 pub use text::{
     format_day, format_digest, format_fen, format_fingerprint, format_institution, format_month,
-    format_person, format_yuan, stamp_to_proto,
+    format_person, format_yuan, parse_fingerprint, stamp_to_proto,
 };
 
 use calls::call_from_proto;

@@ -387,6 +387,8 @@ pub enum Reason {
     CallerNotYours = 9040,
     /// The certificate does not allow this method.
     MethodNotYours = 9041,
+    /// The metadata `gongji-key-fingerprint` names a pseudonymisation key that the ledger does not have.
+    WrongPersonKey = 9042,
 }
 impl Reason {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -564,6 +566,7 @@ impl Reason {
             Self::MemberTooOld => "REASON_MEMBER_TOO_OLD",
             Self::CallerNotYours => "REASON_CALLER_NOT_YOURS",
             Self::MethodNotYours => "REASON_METHOD_NOT_YOURS",
+            Self::WrongPersonKey => "REASON_WRONG_PERSON_KEY",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -738,6 +741,7 @@ impl Reason {
             "REASON_MEMBER_TOO_OLD" => Some(Self::MemberTooOld),
             "REASON_CALLER_NOT_YOURS" => Some(Self::CallerNotYours),
             "REASON_METHOD_NOT_YOURS" => Some(Self::MethodNotYours),
+            "REASON_WRONG_PERSON_KEY" => Some(Self::WrongPersonKey),
             _ => None,
         }
     }

@@ -19,6 +19,8 @@ use v1::hint;
 
 /// The metadata key for the person on whose behalf the platform asks.
 pub const PERSON: &str = "gongji-person";
+/// The metadata key for the fingerprint of the pseudonymisation key with which the caller computes ids.
+pub const KEY_FINGERPRINT: &str = "gongji-key-fingerprint";
 /// The metadata key for the member of staff for whom an agency's program sends transactions.
 pub const STAFF: &str = "gongji-staff";
 /// The metadata key for the member of staff who has approved them.

@@ -43,7 +43,13 @@ fn with_another_key_bills_pass_in_cash_until_the_ledger_has_the_key() {
         let aided = Row::of(&ask("2207", &fee).await);
         assert_eq!(aided.aid(), 900);
 
+        // The first bill comes before the gateway's next check.
         record("another key").await;
+        assert!(warning(&ask("2207", &fee).await).contains("人员密钥"));
+        let metrics = super::metrics(&hospital.cluster.nodes[0].console).await;
+        let metrics = String::from_utf8_lossy(&metrics);
+        let count = metrics.lines().find_map(|line| line.strip_prefix("gongji_wrong_person_keys_total "));
+        assert!(count.is_some_and(|count| count != "0"), "{metrics}");
         wait_for("\ngongji_gateway_person_key_foreign 1").await;
         for infno in ["2206", "2207"] {
             let answer = ask(infno, &fee).await;

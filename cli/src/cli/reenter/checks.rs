@@ -1,10 +1,10 @@
 //! The reasons for which nothing of a file is entered.
 
 use crate::cli_error::{CliError, Exit};
-use client::Client;
 use client::v1::Restore;
+use client::{Client, KeyStatus};
 use gateway::reentry::{Doubt, Report, TillRow, omitted_bill};
-use gateway::{KeyStatus, PersonKey, check};
+use gateway::{PersonKey, check};
 use ledger::Stamp;
 use operator::show::format_stamp;
 use std::collections::{BTreeMap, HashMap};
@@ -120,7 +120,7 @@ pub(super) fn check_kept_bills(comparison: &Report, no_family_aid: bool) -> Resu
 
 /// With another key, the ledger knows no patient, and each lost bill would be claimed from its patient.
 pub(super) async fn check_key(client: &Client, key: &PersonKey) -> Result<KeyStatus, CliError> {
-    match KeyStatus::ask(client, key).await? {
+    match client.key_status(&key.fingerprint()).await? {
         status @ (KeyStatus::Recorded | KeyStatus::NotRequired) => Ok(status),
         KeyStatus::Foreign => Err(check::foreign_key()),
         KeyStatus::NoneRecorded => {

@@ -3,14 +3,12 @@
 use super::{Answered, QueryCall, invalid_field};
 use crate::health::admin_log::LookKind;
 use ::ledger::query::history::payments;
-use proto::v1::{self as pb, consistency::Level};
-use std::sync::atomic::Ordering;
+use proto::v1 as pb;
 
 impl QueryCall<'_> {
     pub async fn check_donors(&self, request: pb::CheckDonorsRequest) -> Answered<pb::CheckDonorsResponse> {
         let id = wire::person_from_proto("person", &request.person).map_err(invalid_field)?;
-        let (state, header) =
-            self.read_state(Some(pb::Consistency { level: Some(self.known_commit()) })).await?;
+        let (state, header) = self.read_state(Some(self.shared.caught_up())).await?;
         let mut response = pb::CheckDonorsResponse { header, has_no_donors: true, ..Default::default() };
         if let Some(person) = state.find_person(id) {
             self.note_persons_in(
@@ -35,18 +33,6 @@ impl QueryCall<'_> {
             }
         }
         Ok(response)
-    }
-
-    /// The consistency with which a node that is empty, catching up or removed does not answer. A node answers alone only
-    /// after a leader with a quorum has told it, since its start, how far the log goes.
-    fn known_commit(&self) -> Level {
-        let status = self.shared.consensus.status();
-        let confirmed = self.shared.tasks.health.progress.committed.load(Ordering::Relaxed);
-        if confirmed > 0 && status.members.contains_key(&status.node) {
-            Level::AtLeast(confirmed.max(status.committed))
-        } else {
-            Level::Linearizable(pb::Linearizable {})
-        }
     }
 
     fn count_stale_answer(&self) {

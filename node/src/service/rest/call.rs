@@ -18,8 +18,14 @@ const FRAME_HEADER_BYTES: usize = 5;
 const MAX_INLINE_BYTES: usize = 4 << 10;
 
 /// The headers that become metadata of the call.
-pub(super) const METADATA: [&str; 5] =
-    [proto::PERSON, proto::FILTER, proto::STAFF, proto::APPROVER, proto::ON_BEHALF_OF];
+pub(super) const METADATA: [&str; 6] = [
+    proto::PERSON,
+    proto::KEY_FINGERPRINT,
+    proto::FILTER,
+    proto::STAFF,
+    proto::APPROVER,
+    proto::ON_BEHALF_OF,
+];
 
 /// The messages of a response.
 pub(super) struct ResponseMessages {

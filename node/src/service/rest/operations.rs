@@ -95,6 +95,11 @@ pub(super) fn headers(id: &str, method: &MethodDescriptor, limits: &Limits) -> V
         add(proto::STAFF, login.clone(), "For agencies: the login of the clerk for whom the program sends.");
         add(proto::APPROVER, login, "For agencies and their staff: the login of the clerk who has approved.");
     }
+    if matches!(id, "Submit" | "SubmitBatch" | "Forecast" | "CheckDonors") || is_personal_query(method.name())
+    {
+        let description = "For a program that computes the ids of persons: the fingerprint of its key. Another key than the ledger's is refused.";
+        add(proto::KEY_FINGERPRINT, json!({"pattern": "^[0-9a-f]{8}$"}), description);
+    }
     let person = match id {
         "Feed" | "ListEvents" => {
             Some("For the app: the person whose events it wants. Without it, it gets those of all persons.")

@@ -1,8 +1,8 @@
 //! Compares a pseudonymisation key with the fingerprints in the ledger.
 
-use crate::error::is_unknown_query;
-use client::Client;
-use identity::PersonKey;
+use crate::connect::Client;
+use crate::error::Error;
+use proto::v1::Reason;
 
 /// What the ledger says about a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -17,17 +17,16 @@ pub enum KeyStatus {
     NotRequired,
 }
 
-impl KeyStatus {
-    /// Asks the ledger.
-    ///
-    /// # Errors
-    /// No node answers this certificate.
-    pub async fn ask(client: &Client, key: &PersonKey) -> Result<KeyStatus, client::Error> {
-        let keys = match client.person_keys().await {
-            Err(error) if is_unknown_query(&error) => return Ok(KeyStatus::NotRequired),
+impl Client {
+    /// Asks the ledger about the key with this fingerprint. A foreign one raises the alert of the node that answers.
+    pub async fn key_status(&self, fingerprint: &str) -> Result<KeyStatus, Error> {
+        let keys = match self.with_person_key(fingerprint).person_keys().await {
+            Err(Error::Rejected { reason: Some(Reason::WrongPersonKey), .. }) => {
+                return Ok(KeyStatus::Foreign);
+            }
             read => read?.value,
         };
-        Ok(if keys.fingerprints.contains(&key.fingerprint()) {
+        Ok(if keys.fingerprints.iter().any(|recorded| recorded == fingerprint) {
             KeyStatus::Recorded
         } else if !keys.fingerprints.is_empty() {
             KeyStatus::Foreign

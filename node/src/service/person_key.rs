@@ -1,0 +1,88 @@
+//! Refuses the calls of a client that computes the ids of persons with a key that the ledger does not have.
+//!
+//! Under another key, every patient looks like a stranger without donors. So a client states the fingerprint of its key
+//! in the metadata [`proto::KEY_FINGERPRINT`].
+
+use super::shared::Shared;
+use crate::trust::identity::Identity;
+use futures::future::BoxFuture;
+use ledger::id::KeyFingerprint;
+use proto::status;
+use proto::v1::Reason;
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::task::{Context, Poll};
+use tonic::Status;
+use tonic::body::Body;
+use tonic::codegen::{Service, http};
+use tonic::server::NamedService;
+
+/// A service that gets no call with a wrong key.
+#[derive(Clone)]
+pub(super) struct WithKeyCheck<S>(pub S, pub Arc<Shared>);
+
+impl<S: NamedService> NamedService for WithKeyCheck<S> {
+    const NAME: &'static str = S::NAME;
+}
+
+impl<S> Service<http::Request<Body>> for WithKeyCheck<S>
+where
+    S: Service<http::Request<Body>, Response = http::Response<Body>, Error = Infallible>,
+    S::Future: Send + 'static,
+{
+    type Response = http::Response<Body>;
+    type Error = Infallible;
+    type Future = BoxFuture<'static, Result<http::Response<Body>, Infallible>>;
+
+    fn poll_ready(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
+        self.0.poll_ready(cx)
+    }
+
+    fn call(&mut self, request: http::Request<Body>) -> Self::Future {
+        let Some(stated) = request.headers().get(proto::KEY_FINGERPRINT) else {
+            return Box::pin(self.0.call(request));
+        };
+        let stated = wire::parse_fingerprint(stated.to_str().unwrap_or_default());
+        let sender = Identity::of(request.extensions());
+        let shared = self.1.clone();
+        // The call does nothing until it is awaited.
+        let call = self.0.call(request);
+        Box::pin(async move {
+            let checked = async {
+                let problem = "must be the 8 hex digits of the fingerprint of a pseudonymisation key";
+                let stated = stated.map_err(|_| status::bad_field(proto::KEY_FINGERPRINT, problem))?;
+                check(&shared, stated, &sender?).await
+            };
+            match checked.await {
+                Ok(()) => call.await,
+                Err(refusal) => Ok(refusal.into_http()),
+            }
+        })
+    }
+}
+
+/// Passes a key that the ledger has, and any key while it has none. Only the first can be known of a state of any age.
+async fn check(shared: &Shared, stated: KeyFingerprint, sender: &Identity) -> Result<(), Status> {
+    let is_recorded = || shared.read(|state| state.person_keys.get(()).map(|keys| keys.contains(&stated)));
+    if is_recorded().await? == Some(true) {
+        return Ok(());
+    }
+    for consistency in [Some(shared.caught_up()), None] {
+        shared.wait_until_fresh(consistency.as_ref()).await?;
+        if is_recorded().await? != Some(false) {
+            return Ok(());
+        }
+    }
+
+    let due = shared.counters.wrong_person_keys.lock().record();
+    if let Some(count) = due {
+        let (sender, fingerprint) = (sender.with_serial(), wire::format_fingerprint(stated));
+        tracing::error!(
+            count,
+            sender,
+            fingerprint,
+            "a client has another pseudonymisation key than the ledger"
+        );
+    }
+    Err(status::status(Reason::WrongPersonKey, ""))
+}
