@@ -22,10 +22,10 @@ import java.util.function.Consumer;
 /**
  * A client for the nodes of a cluster. Any number of threads may share it.
  *
- * <p>Any node takes every call. If one does not answer, the client goes on at the next, and stays there. It waits as
- * long as a busy node asks. Once it has seen a restored cluster at one of its addresses, it sends nothing to the
- * cluster that the restore has replaced. The clients that methods such as {@link #actingAs} and {@link #within} return share their
- * connections with this one.
+ * <p>Any node takes every call. Each call begins at the node that has last answered, and goes on at the next if that one is silent or
+ * unavailable. The client waits as long as a busy node asks. Once it has seen a restored cluster at one of its addresses, it sends
+ * nothing to the cluster that the restore has replaced. The clients that methods such as {@link #actingAs} and {@link #within} return
+ * share their connections with this one.
  */
 public final class Client extends Calls implements LedgerClient {
     /** The most bytes of one transaction. */
@@ -37,15 +37,16 @@ public final class Client extends Calls implements LedgerClient {
     private final Caller caller;
     /** The metadata that name members of staff in each transaction. */
     private final Map<String, String> staff;
-    private final Duration deadline;
-    private final Duration attempt;
+    /** The metadata that state the pseudonymisation key in each call. */
+    private final Map<String, String> key;
+    private final Policy policy;
 
-    private Client(Nodes nodes, Caller caller, Map<String, String> staff, Duration deadline, Duration attempt) {
+    private Client(Nodes nodes, Caller caller, Map<String, String> staff, Map<String, String> key, Policy policy) {
         this.nodes = nodes;
         this.caller = caller;
         this.staff = staff;
-        this.deadline = deadline;
-        this.attempt = attempt;
+        this.key = key;
+        this.policy = policy;
     }
 
     /**
@@ -55,12 +56,17 @@ public final class Client extends Calls implements LedgerClient {
      * @param certificates null only if all addresses begin with http://, for nodes with --insecure on this machine
      */
     public static Client of(String addresses, Certificates certificates) {
-        return new Client(new Nodes(addresses, certificates), null, Collections.emptyMap(), Duration.ofSeconds(15), Duration.ofSeconds(4));
+        return new Client(new Nodes(addresses, certificates), null, Collections.emptyMap(), Collections.emptyMap(), Policy.DEFAULT);
     }
 
     @Override
     public Client actingAs(Caller caller) {
-        return new Client(nodes, caller, staff, deadline, attempt);
+        return new Client(nodes, caller, staff, key, policy);
+    }
+
+    @Override
+    public Client stating(PersonKey key) {
+        return new Client(nodes, caller, staff, Collections.singletonMap("gongji-key-fingerprint", key.fingerprint()), policy);
     }
 
     @Override
@@ -74,19 +80,27 @@ public final class Client extends Calls implements LedgerClient {
     }
 
     private Client naming(String role, String login) {
-        Map<String, String> named = new HashMap<>(staff);
-        named.put(role, Objects.requireNonNull(login, "login"));
-        return new Client(nodes, caller, named, deadline, attempt);
+        return new Client(nodes, caller, with(staff, Collections.singletonMap(role, Objects.requireNonNull(login, "login"))), key, policy);
     }
 
     @Override
     public Client within(Duration deadline) {
-        return new Client(nodes, caller, staff, limit(deadline), attempt);
+        return new Client(nodes, caller, staff, key, policy.within(deadline));
     }
 
     @Override
     public Client attempting(Duration attempt) {
-        return new Client(nodes, caller, staff, deadline, limit(attempt));
+        return new Client(nodes, caller, staff, key, policy.attempting(attempt));
+    }
+
+    @Override
+    public Client fromFirstNode() {
+        return new Client(nodes, caller, staff, key, policy.fromFirstNode());
+    }
+
+    @Override
+    public Client inOneRound() {
+        return new Client(nodes, caller, staff, key, policy.inOneRound());
     }
 
     @Override
@@ -115,7 +129,7 @@ public final class Client extends Calls implements LedgerClient {
         SubmitRequest request = sealed
             ? Seals.request(transaction, nodes.certificates.current())
             : SubmitRequest.newBuilder().setTransaction(transaction).build();
-        SubmitResponse response = nodes.ask(node, "/gongji.v1.Ledger/Submit", request, staff, SubmitResponse.parser());
+        SubmitResponse response = nodes.ask(node, "/gongji.v1.Ledger/Submit", request, with(key, staff), SubmitResponse.parser());
         if (!response.getResult().getRequestId().equals(id)) throw Failure.lost("the answer is not about this transaction");
         return new Answer(response.getResult());
     }
@@ -129,12 +143,12 @@ public final class Client extends Calls implements LedgerClient {
     @Override
     public Feed feed(long fromIndex) {
         if (fromIndex < 0) throw new IllegalArgumentException("a log index is never below 0");
-        return new ResumingFeed(new FeedConnection(nodes, reader(), attempt), Math.max(fromIndex, 1));
+        return new ResumingFeed(new FeedConnection(nodes, reader(), policy.attempt), Math.max(fromIndex, 1));
     }
 
     @Override
     public Feed feedFromNow() {
-        return new ResumingFeed(new FeedConnection(nodes, reader(), attempt), 0);
+        return new ResumingFeed(new FeedConnection(nodes, reader(), policy.attempt), 0);
     }
 
     @Override
@@ -169,7 +183,7 @@ public final class Client extends Calls implements LedgerClient {
     }
 
     private Retry retry() {
-        return new Retry(nodes.rota, deadline, attempt);
+        return new Retry(nodes.rota, policy);
     }
 
     private Caller caller() {
@@ -177,14 +191,15 @@ public final class Client extends Calls implements LedgerClient {
         return caller;
     }
 
-    /** The metadata that name the person for whom the app reads. */
+    /** The metadata of queries and feeds. They name the person for whom the app reads. */
     private Map<String, String> reader() {
         boolean isPerson = caller != null && caller.hasPerson();
-        return isPerson ? Collections.singletonMap("gongji-person", caller.getPerson()) : Collections.emptyMap();
+        return isPerson ? with(key, Collections.singletonMap("gongji-person", caller.getPerson())) : key;
     }
 
-    private static Duration limit(Duration time) {
-        if (time.toMillis() < 1 || time.toDays() > 365) throw new IllegalArgumentException("not from 1 ms to a year: " + time);
-        return time;
+    private static Map<String, String> with(Map<String, String> metadata, Map<String, String> more) {
+        Map<String, String> both = new HashMap<>(metadata);
+        both.putAll(more);
+        return both;
     }
 }

@@ -85,9 +85,9 @@ final class Failure extends Exception {
         return reason != Reason.REASON_UNSPECIFIED;
     }
 
-    /** True if another attempt may have another result. */
+    /** True if another attempt may have another result. UNAVAILABLE is true of only one node, whatever its reason. */
     boolean mayPass() {
-        return hasReason() ? textOf(reason).getRetryable() : !SETTLED.contains(code);
+        return code == UNAVAILABLE || (hasReason() ? textOf(reason).getRetryable() : !SETTLED.contains(code));
     }
 
     /** True if a node may have begun to work on the request. */

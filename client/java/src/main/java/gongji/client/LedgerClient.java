@@ -15,6 +15,12 @@ public interface LedgerClient extends LedgerCalls, AutoCloseable {
     /** Returns a client that prepares transactions of this caller. As a person, it also reads for this person. */
     LedgerClient actingAs(Caller caller);
 
+    /**
+     * Returns a client that states this key's fingerprint in every call. If the ledger has another key, the calls are rejected with
+     * REASON_WRONG_PERSON_KEY, instead of finding nobody.
+     */
+    LedgerClient stating(PersonKey key);
+
     /** Returns a client whose transactions the ledger records as those of this clerk. Only an agency's certificate may name one. */
     LedgerClient sentBy(String login);
 
@@ -29,6 +35,12 @@ public interface LedgerClient extends LedgerCalls, AutoCloseable {
      * without any sign of life is left after 1.5 seconds, if there is another one.
      */
     LedgerClient attempting(Duration attempt);
+
+    /** Returns a client whose calls begin at the first address. If that node answers, all clients that share it return there. */
+    LedgerClient fromFirstNode();
+
+    /** Returns a client that gives a call up when it has tried each node once. */
+    LedgerClient inOneRound();
 
     /**
      * Sends a transaction until its outcome is known or the deadline has passed. It is never done twice, however often

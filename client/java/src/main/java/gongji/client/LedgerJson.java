@@ -1,8 +1,10 @@
 package gongji.client;
 
+import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
+import com.google.gson.JsonPrimitive;
 import com.google.gson.stream.JsonReader;
 import com.google.gson.stream.JsonToken;
 import com.google.protobuf.Descriptors.Descriptor;
@@ -12,20 +14,21 @@ import com.google.protobuf.Descriptors.FieldDescriptor.JavaType;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import com.google.protobuf.util.JsonFormat;
+import gongji.v1.Outcome;
 import gongji.v1.Reason;
 import gongji.v1.ReasonText;
 import java.io.IOException;
 import java.io.StringReader;
 import java.util.HashSet;
 import java.util.Set;
+import java.util.function.Consumer;
 
-/**
- * Converts the messages of {@code gongji.v1} to and from the JSON of a node's HTTP port. Unlike there, an
- * application for quota has the outcome OUTCOME_DONE, as in its message.
- */
+/** Converts the messages of {@code gongji.v1} to and from the JSON of a node's HTTP port. */
 public final class LedgerJson {
     /** The texts that stand beside each reason. No message has such a field. */
     private static final String REASON_TEXT = "reason_text";
+    /** The name in JSON of OUTCOME_DONE with an application for quota. */
+    private static final String PENDING = "OUTCOME_PENDING";
     /** A result can contain a result, so a text could be deeper than the stack. */
     private static final int DEPTH_MAX = 32;
     private static final JsonFormat.Printer PRINTER = JsonFormat.printer().preservingProtoFieldNames().includingDefaultValueFields();
@@ -36,7 +39,8 @@ public final class LedgerJson {
     public static String print(Message message) {
         try {
             JsonElement json = JsonParser.parseString(PRINTER.print(message));
-            addReasonTexts(json);
+            forEachObject(json, LedgerJson::addReasonText);
+            forEachObject(json, LedgerJson::namePending);
             return json.toString();
         } catch (InvalidProtocolBufferException foreign) {
             throw new IllegalArgumentException(foreign.getMessage(), foreign);
@@ -57,9 +61,11 @@ public final class LedgerJson {
         } catch (IOException broken) {
             throw new IllegalArgumentException("the text is not a JSON object", broken);
         }
+        JsonElement checked = JsonParser.parseString(json);
+        forEachObject(checked, fields -> renameOutcome(fields, PENDING, Outcome.OUTCOME_DONE.name()));
         try {
             // The only unknown field that has passed the check is REASON_TEXT.
-            JsonFormat.parser().ignoringUnknownFields().merge(json, message);
+            JsonFormat.parser().ignoringUnknownFields().merge(checked.toString(), message);
         } catch (InvalidProtocolBufferException wrong) {
             throw new IllegalArgumentException(wrong.getMessage(), wrong);
         }
@@ -74,11 +80,25 @@ public final class LedgerJson {
         }
     }
 
-    private static void addReasonTexts(JsonElement json) {
-        if (json.isJsonArray()) json.getAsJsonArray().forEach(LedgerJson::addReasonTexts);
+    private static void forEachObject(JsonElement json, Consumer<JsonObject> change) {
+        if (json.isJsonArray()) json.getAsJsonArray().forEach(item -> forEachObject(item, change));
         if (!json.isJsonObject()) return;
-        JsonObject fields = json.getAsJsonObject();
-        fields.entrySet().forEach(field -> addReasonTexts(field.getValue()));
+        json.getAsJsonObject().entrySet().forEach(field -> forEachObject(field.getValue(), change));
+        change.accept(json.getAsJsonObject());
+    }
+
+    private static void namePending(JsonObject fields) {
+        if (!(fields.get("events") instanceof JsonArray)) return;
+        for (JsonElement event : fields.getAsJsonArray("events")) {
+            if (event.isJsonObject() && event.getAsJsonObject().has("application_made")) renameOutcome(fields, Outcome.OUTCOME_DONE.name(), PENDING);
+        }
+    }
+
+    private static void renameOutcome(JsonObject fields, String from, String to) {
+        if (new JsonPrimitive(from).equals(fields.get("outcome"))) fields.addProperty("outcome", to);
+    }
+
+    private static void addReasonText(JsonObject fields) {
         JsonElement name = fields.get("reason");
         EnumValueDescriptor reason = name != null && name.isJsonPrimitive() ? Reason.getDescriptor().findValueByName(name.getAsString()) : null;
         if (reason == null || reason.getNumber() == Reason.REASON_UNSPECIFIED_VALUE) return;
@@ -132,6 +152,7 @@ public final class LedgerJson {
             String path = reader.getPath();
             String value = reader.nextString();
             boolean isName = type == JavaType.ENUM && token == JsonToken.STRING;
+            if (isName && value.equals(PENDING) && field.getEnumType() == Outcome.getDescriptor()) return;
             if (isName && field.getEnumType().findValueByName(value) == null) throw wrong(path, "is not a value of " + field.getEnumType().getName());
         }
     }

@@ -1,7 +1,6 @@
 package gongji.client;
 
 import gongji.client.LedgerException.Kind;
-import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import java.util.logging.Logger;
 
@@ -54,24 +53,26 @@ final class Retry {
     }
 
     private final Rota rota;
+    private final Policy policy;
     private final long deadline;
-    private final long attempt;
 
-    Retry(Rota rota, Duration deadline, Duration attempt) {
+    Retry(Rota rota, Policy policy) {
         this.rota = rota;
-        this.deadline = System.nanoTime() + deadline.toNanos();
-        this.attempt = attempt.toNanos();
+        this.policy = policy;
+        this.deadline = System.nanoTime() + policy.deadline.toNanos();
     }
 
     <T> T run(Attempt<T> one) throws GivenUp {
         Backoff backoff = new Backoff();
         boolean reached = false, wasBusy = false;
+        int node = policy.beginsAtFirstNode ? 0 : rota.preferred();
         for (int failures = 1, silences = 0; ; failures++) {
-            int node = rota.preferred();
             long now = System.nanoTime();
             Failure failure;
             try {
-                return one.run(new Turn(node, now + Math.min(deadline - now, attempt), silences));
+                T answer = one.run(new Turn(node, now + Math.min(deadline - now, policy.attempt.toNanos()), silences));
+                rota.stayWith(node);
+                return answer;
             } catch (Failure found) {
                 failure = found;
             }
@@ -80,8 +81,12 @@ final class Retry {
             reached |= failure.mayHaveReached();
             if (!failure.mayPass() || rota.isClosed || Thread.currentThread().isInterrupted()) throw new GivenUp(failure, reached);
             // All nodes lead to one leader, so a busy node is left only if it stays busy.
-            boolean isBusy = failure.pause > 0;
-            if (!isBusy || wasBusy) rota.leave(node);
+            boolean isBusy = failure.pause > 0 && failure.code != Failure.UNAVAILABLE && !policy.hasOneRound;
+            if (!isBusy || wasBusy) {
+                rota.leave(node);
+                node = (node + 1) % rota.size;
+            }
+            if (policy.hasOneRound && failures == rota.size) throw new GivenUp(failure, reached);
             wasBusy |= isBusy;
             // The first round has no pauses. Later, a node that gives a reason speaks for the others, too.
             boolean isDue = failures >= rota.size && (failure.hasReason() || failures % rota.size == 0);

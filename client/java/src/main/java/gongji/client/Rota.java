@@ -17,6 +17,11 @@ final class Rota {
         return preferred.get();
     }
 
+    /** Prefers a node that has answered. */
+    void stayWith(int node) {
+        preferred.set(node);
+    }
+
     /** Prefers the next node, unless another call has already done so. */
     void leave(int node) {
         preferred.compareAndSet(node, (node + 1) % size);

@@ -19,6 +19,7 @@ import org.junit.Test;
 public class RetryTest {
     private final Rota rota = new Rota(3);
     private final List<Integer> asked = new ArrayList<>();
+    private Policy policy = Policy.DEFAULT.within(Duration.ofHours(1));
 
     static Failure said(Reason reason) {
         Failure failure = new Failure(Failure.textOf(reason).getGrpcCode(), reason.name(), null);
@@ -36,7 +37,7 @@ public class RetryTest {
     private Answer.Outcome submit(boolean givesUp, Failure... failures) throws LedgerException {
         List<Failure> left = new ArrayList<>(Arrays.asList(failures));
         try {
-            return new Retry(rota, Duration.ofHours(1), Duration.ofSeconds(4)).run(turn -> {
+            return new Retry(rota, policy).run(turn -> {
                 asked.add(turn.node);
                 rota.isClosed = givesUp && left.size() == 1;
                 if (!left.isEmpty()) throw left.remove(0);
@@ -52,6 +53,37 @@ public class RetryTest {
         submit(false, unreachable(), said(REASON_NO_LEADER));
         submit(false);
         assertEquals(Arrays.asList(0, 1, 2, 2), asked);
+    }
+
+    @Test
+    public void anUnavailableNodeIsLeftAtOnceWhateverItsReason() throws Exception {
+        Failure isNew = new Failure(Failure.UNAVAILABLE, "new", null);
+        isNew.reason = REASON_NOT_BEGUN;
+        Failure leaderless = said(REASON_NO_LEADER);
+        leaderless.pause = 1_000_000;
+        assertEquals(Answer.Outcome.DONE, submit(false, isNew, leaderless));
+        assertEquals(Arrays.asList(0, 1, 2), asked);
+    }
+
+    @Test
+    public void aCallFromTheFirstNodeBringsTheClientBackOnceThatAnswers() throws Exception {
+        Policy usual = policy;
+        submit(false, unreachable(), unreachable());
+        policy = usual.fromFirstNode();
+        submit(false, unreachable(), unreachable());
+        submit(false);
+        policy = usual;
+        submit(false);
+        assertEquals(Arrays.asList(0, 1, 2, 0, 1, 2, 0, 0), asked);
+    }
+
+    @Test
+    public void oneRoundAsksEachNodeOnceEvenABusyOne() {
+        Failure busy = said(REASON_OVERLOADED);
+        busy.pause = 1_000_000;
+        policy = policy.inOneRound();
+        assertThrows(LedgerException.class, () -> submit(false, busy, unreachable(), unreachable()));
+        assertEquals(Arrays.asList(0, 1, 2), asked);
     }
 
     @Test
