@@ -51,7 +51,7 @@ THEIRS = [
         *("commons-logging", "servlet-api", "mockito-core", "byte-buddy", "byte-buddy-agent", "objenesis", "h2"),
     )
 ]
-JAVAC = ["javac", *(f"-J{flag}" for flag in QUICK), "-proc:none", "-d", "classes"]
+JAVAC = ["javac", *(f"-J{flag}" for flag in QUICK), "-proc:none", "-encoding", "UTF-8", "-d", "classes"]
 LINT = ["-Xlint:all,-options,-path,-classfile", "-Werror"]
 HOSPITAL, PATIENT = "H41010000001", "6f9619ff-8b86-4011-b42d-00c04fc96400"
 FATHER, DAUGHTER = "6f9619ff-8b86-4011-b42d-00c04fc96471", "6f9619ff-8b86-4011-b42d-00c04fc96472"
@@ -148,7 +148,7 @@ def certify(folder: str, *names: str) -> None:
     shutil.copy("ca/ca.crt", folder)
 
 
-def form() -> list[Node]:
+def form(voters: list[int]) -> list[Node]:
     """Makes all certificates and the cluster, and gives the patient money and the father a donor."""
     run(GONGJI, "cert", "ca")
     certify("revoked", f"institution/{HOSPITAL}")
@@ -161,7 +161,7 @@ def form() -> list[Node]:
     for number in [*NODES, RESTORED]:
         certify(str(number), f"node/{number}")
         shutil.copy("ca/ca.crl", str(number))
-    nodes = [start(number, "--new") for number in NODES]
+    nodes = [start(number, "--new") for number in voters]
     os.environ.update(GONGJI_ADDR=addresses(nodes), GONGJI_CERTS="hospital", PATIENT=PATIENT, FATHER=FATHER)
     gongji("cluster", "init", *(f"--voter={node.number}={node.peers},{node.clients}" for node in nodes))
     hospital = {"institution": HOSPITAL, "kind": "INSTITUTION_KIND_HOSPITAL", "area": "410100", "wallet_open": True}
@@ -466,7 +466,7 @@ def main() -> None:
         run(*JAVAC, *LINT, "--release", "8", "-cp", JAR, *LIBRARY.glob("examples/*.java"), *programs)
         check_jar(java)
         try:
-            nodes = form()
+            nodes = form(NODES)
             run(*java, "Scenes", "calls", "foreign", "revoked", nodes[-1].clients, nodes[-1].process.pid, "office")
             print("outcomes, threads, clerks, a silent node and refused certificates are right", flush=True)
             check_json(java, nodes[0])

@@ -8,29 +8,31 @@ import java.nio.file.Paths;
 import java.sql.*;
 import java.time.*;
 import java.util.*;
+import java.util.function.BiConsumer;
 import org.h2.jdbcx.JdbcDataSource;
 
 /** A province's platform on the library's class. It works on each line of its input in one transaction, and prints one line. */
-public class Claims {
+public class Claims implements Settlements {
     private static final String HOSPITAL = "H41010000001";
+    private static final ZoneOffset BEIJING = ZoneOffset.ofHours(8);
     /** The calls that have waited for the leader since the last line `trips`. */
     private static final List<String> TRIPS = new ArrayList<>();
+    private static final JdbcDataSource DATABASE = new JdbcDataSource();
+    private static Client ledger;
     private static Platform platform;
     private static PersonKey key;
     private static Connection transaction;
 
     public static void main(String[] args) throws Exception {
-        JdbcDataSource database = new JdbcDataSource();
-        database.setURL("jdbc:h2:mem:claims");
-        transaction = database.getConnection();
+        DATABASE.setURL("jdbc:h2:mem:claims");
+        transaction = DATABASE.getConnection();
         for (String statement : Platform.SCHEMA) sql(statement);
-        sql("CREATE TABLE tills (setl_id VARCHAR, number VARCHAR, certno VARCHAR, share NUMERIC(15, 2), aid NUMERIC(15, 2), stands INT)");
+        sql("CREATE TABLE tills (setl_id VARCHAR PRIMARY KEY, number VARCHAR, certno VARCHAR, kind VARCHAR, share NUMERIC(15, 2), "
+            + "aid NUMERIC(15, 2), last_share NUMERIC(15, 2), last_aid NUMERIC(15, 2))");
         transaction.setAutoCommit(false);
-        key = PersonKey.read(Paths.get(System.getenv("GONGJI_PERSON_KEY")));
-        Certificates certificates = Certificates.in(Paths.get(System.getenv("GONGJI_CERTS")));
-        String address = System.getenv("GONGJI_ADDR");
-        try (Client own = Client.of(address, certificates); Client all = Client.of(address, certificates)) {
-            platform = new Platform(noting(own), noting(all), database);
+        try (Client client = Client.of(System.getenv("GONGJI_ADDR"), Certificates.in(Paths.get(System.getenv("GONGJI_CERTS"))))) {
+            ledger = client;
+            useKey(System.getenv("GONGJI_PERSON_KEY"));
             platform.resend();
             for (Scanner input = new Scanner(System.in); input.hasNextLine(); ) {
                 List<String> answers = new ArrayList<>();
@@ -38,6 +40,24 @@ public class Claims {
                 transaction.commit();
                 System.out.println(String.join("; ", answers));
             }
+        }
+    }
+
+    private static String useKey(String file) throws Exception {
+        key = PersonKey.read(Paths.get(file));
+        platform = new Platform(noting(ledger), key, DATABASE, new Claims());
+        return key.fingerprint();
+    }
+
+    @Override
+    public BigDecimal aid(Connection connection, String issuer, String setlId) throws SQLException {
+        return new BigDecimal(sql(connection, "SELECT COALESCE(SUM(aid), 0) FROM tills WHERE setl_id = ?", setlId));
+    }
+
+    @Override
+    public void changedOn(Connection connection, LocalDate day, BiConsumer<String, String> bills) throws SQLException {
+        try (Statement statement = connection.createStatement(); ResultSet all = statement.executeQuery("SELECT kind, setl_id FROM tills")) {
+            while (all.next()) bills.accept(all.getString(1).equals("premium") ? "41" : HOSPITAL, all.getString(2));
         }
     }
 
@@ -57,21 +77,28 @@ public class Claims {
         });
     }
 
+    /** A message about a bill has its verb, the bill's number, the patient's identity number, and maybe an amount. */
     private static Object serve(String[] words) throws Exception {
         switch (words[0]) {
             case "settle":
-                BigDecimal share = new BigDecimal("300.00"), aid = platform.settle(transaction, bill(words), share);
-                sql("INSERT INTO tills VALUES (?, ?, ?, ?, ?, 1)", words[1], Bills.number(words[1]), words[2], share, aid);
+            case "admit":
+            case "premium":
+                BigDecimal share = new BigDecimal(words[3]);
+                BigDecimal aid = platform.settle(transaction, bill(words[0], words), share).getAmount();
+                sql("INSERT INTO tills VALUES (?, ?, ?, ?, ?, ?, 0, 0)", words[1], Bills.number(words[1]), words[2], words[0], share, aid);
                 return aid.setScale(2);
             case "cancel":
+                return change(words, "share = 0, aid = 0");
+            case "refund":
+                return change(words, "share = share - " + words[3] + ", aid = LEAST(aid, share - " + words[3] + ")");
             case "reverse":
-                int stands = words[0].equals("cancel") ? 0 : 1;
-                BigDecimal wanted = new BigDecimal(sql("SELECT aid * " + stands + " FROM tills WHERE setl_id = ?", words[1]));
-                Platform.Change change = platform.change(transaction, bill(words), wanted);
-                if (change == Platform.Change.DONE) sql("UPDATE tills SET stands = ? WHERE setl_id = ?", stands, words[1]);
-                return change;
+                return change(words, "share = last_share, aid = last_aid");
+            case "cancel-silently":
+                return sql("UPDATE tills SET share = 0, aid = 0 WHERE setl_id = ?", words[1]);
             case "dry-run":
-                return platform.dryRun(bill(words), new BigDecimal("300.00")).setScale(2);
+                return platform.dryRun(bill("settle", words), new BigDecimal(words[3])).getAmount().setScale(2);
+            case "key":
+                return useKey(words[1]);
             case "trips":
                 String trips = TRIPS.toString();
                 TRIPS.clear();
@@ -80,27 +107,46 @@ public class Claims {
                 transaction.rollback();
                 return "undone";
             case "timer":
+                // The rows are ten seconds old at once.
+                sql("UPDATE gongji_bills SET changed = LEAST(changed, ?)", System.currentTimeMillis() - 10_000);
+                transaction.commit();
                 platform.resend();
                 return sql("SELECT COUNT(unsent_since) FROM gongji_bills");
             case "sql":
                 return sql(String.join(" ", Arrays.copyOfRange(words, 1, words.length)));
             case "night":
-                return platform.reconcile("41", LocalDate.parse(words[1]), premium -> {});
+                return platform.reconcile("41", LocalDate.now(BEIJING), premium -> {});
             default:
-                return sql("CALL CSVWRITE(?, ?)", words[1], "SELECT setl_id, certno, share * stands AS share, tills.aid * stands AS aid, "
+                return sql("CALL CSVWRITE(?, ?)", words[1], "SELECT tills.setl_id, certno, share, aid, "
                     + "unsent_since IS NOT NULL AS unsent FROM tills LEFT JOIN gongji_bills ON bill = number");
         }
     }
 
-    private static Bill bill(String[] words) throws InvalidDocumentException {
+    private static Object change(String[] words, String assignments) throws Exception {
+        sql("UPDATE tills SET last_share = share, last_aid = aid, " + assignments + " WHERE setl_id = ?", words[1]);
+        Bill bill = bill(sql("SELECT kind FROM tills WHERE setl_id = ?", words[1]), words);
+        try {
+            platform.change(transaction, bill, new BigDecimal(sql("SELECT aid FROM tills WHERE setl_id = ?", words[1])));
+            return "DONE";
+        } catch (PlatformException failure) {
+            transaction.rollback();
+            return failure.getKind();
+        }
+    }
+
+    private static Bill bill(String kind, String[] words) throws InvalidDocumentException {
         String person = key.person("01", words[2]);
-        if (!words[1].startsWith("premium")) return Bill.of(HOSPITAL, words[1], person, "11");
-        return Bill.premium("410100", words[1], person, Premium.PREMIUM_RESIDENT, Year.now(ZoneOffset.ofHours(8)).getValue());
+        if (!kind.equals("premium")) return Bill.of(HOSPITAL, words[1], person, kind.equals("admit") ? "21" : "11");
+        return Bill.premium("410100", words[1], person, Premium.PREMIUM_RESIDENT, Year.now(BEIJING).getValue());
     }
 
     /** Returns the first cell of a query, or the number of changed rows. */
     private static String sql(String text, Object... values) throws SQLException {
-        try (PreparedStatement statement = transaction.prepareStatement(text)) {
+        return sql(transaction, text, values);
+    }
+
+    private static String sql(Connection connection, String text, Object... values) throws SQLException {
+        try (PreparedStatement statement = connection.prepareStatement(text)) {
             for (int place = 0; place < values.length; place++) statement.setObject(place + 1, values[place]);
             if (!statement.execute()) return "" + statement.getUpdateCount();
             statement.getResultSet().next();

@@ -8,7 +8,9 @@ import gongji.v1.*;
 import java.math.BigDecimal;
 import java.nio.file.*;
 import java.security.*;
+import java.sql.Connection;
 import java.util.*;
+import java.util.function.*;
 import javax.net.ssl.*;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.context.annotation.*;
@@ -31,14 +33,37 @@ public class Page {
         Scenes.same("5.00", bill.getPayments(0).getAmount());
     }
 
-    static void platform(Client ownNode, Client ledger, String patient) throws Exception {
+    /** Settlements that count as committed at once. */
+    static class Store implements Settlements {
+        final Map<String, BigDecimal> aids = new HashMap<>();
+
+        void insert(Connection transaction, String setlId, BigDecimal aid) {
+            aids.put(setlId, aid);
+        }
+
+        void cancel(Connection transaction, String setlId) {
+            aids.remove(setlId);
+        }
+
+        @Override
+        public BigDecimal aid(Connection connection, String issuer, String setlId) {
+            return aids.get(setlId);
+        }
+
+        @Override
+        public void changedOn(Connection connection, java.time.LocalDate day, BiConsumer<String, String> bills) {}
+    }
+
+    static void platform(Client ledger, PersonKey key, String patient) throws Exception {
         org.h2.jdbcx.JdbcDataSource pool = new org.h2.jdbcx.JdbcDataSource();
         pool.setURL("jdbc:h2:mem:page");
-        try (java.sql.Connection transaction = pool.getConnection()) {
+        Store settlements = new Store();
+        Consumer<String> alerts = alert -> Scenes.same("no alert", alert);
+        try (Connection transaction = pool.getConnection()) {
             for (String statement : Platform.SCHEMA) transaction.createStatement().execute(statement);
             transaction.setAutoCommit(false);
             // page: new Platform
-            Scenes.same(new BigDecimal("300.00"), aid);
+            Scenes.same("300.00", aid.toString());
         }
     }
 
@@ -107,7 +132,7 @@ public class Page {
         Device.pays(certificates, "device");
     }
 
-    static String person(String identityNumber) throws Exception {
+    static String person(Client ledger, String identityNumber) throws Exception {
         // page: PersonKey.read
         return person;
     }
@@ -117,11 +142,11 @@ public class Page {
             verbs(hospital, arguments[1]);
             feed(hospital, Long.parseLong(arguments[0]));
             spring(hospital);
-            platform(hospital, hospital, System.getenv("FATHER"));
+            platform(hospital, PersonKey.read(Paths.get("person.key")), System.getenv("FATHER"));
+            Scenes.same(arguments[4], person(hospital, arguments[3]));
         }
         fake();
         device(arguments[2].toCharArray(), Paths.get("authority"));
-        Scenes.same(arguments[4], person(arguments[3]));
     }
 }
 

@@ -5,20 +5,23 @@ import gongji.v1.Premium;
 import gongji.v1.ReviseBill;
 import java.math.BigDecimal;
 
-/** What a bill is for. {@link Platform} keeps its aid. */
+/** What a bill is for. {@link Platform} lets relatives pay it. */
 public final class Bill {
     /** The institution's code, or the insuring area of a premium. */
     final String caller;
     /** Its number in the ledger. */
     final String number;
+    /** Its number in the platform. Null if a stored row lacks it. */
+    final String setlId;
     final String person;
     final String medType;
     final Premium premium;
     final int year;
 
-    Bill(String caller, String number, String person, String medType, Premium premium, int year) {
+    Bill(String caller, String number, String setlId, String person, String medType, Premium premium, int year) {
         this.caller = caller;
         this.number = number;
+        this.setlId = setlId;
         this.person = person;
         this.medType = medType;
         this.premium = premium;
@@ -27,12 +30,12 @@ public final class Bill {
 
     /** A settlement at a hospital or a pharmacy. {@link PersonKey} computes the patient's id. */
     public static Bill of(String institution, String setlId, String patient, String medType) {
-        return new Bill(institution, Bills.number(setlId), patient, medType, Premium.PREMIUM_UNSPECIFIED, 0);
+        return new Bill(institution, Bills.number(setlId), setlId, patient, medType, Premium.PREMIUM_UNSPECIFIED, 0);
     }
 
     /** A premium that an area collects, under a number that is unique in its province. */
     public static Bill premium(String area, String number, String person, Premium premium, int year) {
-        return new Bill(area, Bills.number(number), person, "", premium, year);
+        return new Bill(area, Bills.number(number), number, person, "", premium, year);
     }
 
     boolean isPremium() {

@@ -1,145 +1,122 @@
 package gongji.client;
 
+import static gongji.client.Database.execute;
+import static gongji.client.Database.prepare;
+
 import gongji.v1.Premium;
 import java.math.BigDecimal;
-import java.sql.Connection;
 import java.sql.PreparedStatement;
 import java.sql.ResultSet;
-import java.sql.SQLException;
 import java.sql.SQLTransientException;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
-import javax.sql.DataSource;
 
-/** The tables of a {@link Platform}. Every change of a row raises its revision, and fails if another has come first. */
+/** The bills that a {@link Platform} has sent. Every write commits at once, and fails if the row has got another revision since it was read. */
 final class BillTable {
-    /** The longest wait for a row that another transaction has locked, in seconds. */
-    private static final int TIMEOUT = 1;
-    /** The same for marking all rows that a restore may have lost. */
+    /** The longest time for marking all rows that a restore may have lost, in seconds. */
     private static final int RESTORE_TIMEOUT = 30;
 
     /** A bill as it was read. Times are in milliseconds since 1970. */
     static final class Row {
         final Bill bill;
-        /** What the till was last told. */
-        BigDecimal aid = BigDecimal.ZERO;
         /** It is 0 until the row is stored. */
         int revision;
-        /** Null if the ledger has the same aid. */
+        /** The ledger's answer to that revision, or null. */
+        BigDecimal ledgerAid;
+        /** The lock of the last message, or null. */
+        String lock;
+        /** Null if the ledger is known to have the committed aid. */
         Long unsentSince;
 
         Row(Bill bill) {
             this.bill = bill;
         }
+
+        boolean ledgerHas(BigDecimal aid) {
+            return ledgerAid != null && ledgerAid.compareTo(aid) == 0;
+        }
     }
 
-    private final DataSource database;
+    private final Database database;
 
-    BillTable(DataSource database) {
+    BillTable(Database database) {
         this.database = database;
     }
 
-    /** A connection whose statements count at once, whatever becomes of the caller's transaction. */
-    private Connection connect() throws SQLException {
-        Connection connection = database.getConnection();
-        if (connection.getAutoCommit()) return connection;
-        connection.close();
-        throw new IllegalStateException("Platform needs a pool with auto-commit, whose connections take no part in your transactions");
-    }
-
-    Optional<Row> find(String issuer, String number) throws SQLException {
+    Optional<Row> find(String issuer, String number) {
         return select("issuer = ? AND bill = ?", issuer, number).stream().findFirst();
     }
 
-    /** The rows that meet a condition. Lower aid comes first, because it frees quota. */
-    List<Row> select(String condition, Object... values) throws SQLException {
-        try (Connection own = connect()) {
-            return select(own, condition, values);
-        }
-    }
-
-    /** True if a transaction has changed a row, and not yet committed that. */
-    static boolean hasChanged(Connection transaction, Row row) throws SQLException {
-        return !select(transaction, "issuer = ? AND bill = ? AND revision > ?", row.bill.issuer(), row.bill.number, row.revision).isEmpty();
-    }
-
-    private static List<Row> select(Connection connection, String condition, Object... values) throws SQLException {
-        String sql = "SELECT caller, bill, person, med_type, premium, premium_year, aid, revision, unsent_since FROM gongji_bills WHERE ";
-        try (PreparedStatement statement = prepare(connection, sql + condition + " ORDER BY aid", values); ResultSet found = statement.executeQuery()) {
-            List<Row> rows = new ArrayList<>();
-            while (found.next()) {
-                Row row = new Row(new Bill(found.getString(1), found.getString(2), found.getString(3),
-                    Objects.toString(found.getString(4), ""), Premium.forNumber(found.getInt(5)), found.getInt(6)));
-                row.aid = found.getBigDecimal(7);
-                row.revision = found.getInt(8);
-                row.unsentSince = found.getLong(9);
-                if (found.wasNull()) row.unsentSince = null;
-                rows.add(row);
+    List<Row> select(String condition, Object... values) {
+        String sql = "SELECT caller, bill, setl_id, person, med_type, premium, premium_year, revision, ledger_aid, lock_id, unsent_since "
+            + "FROM gongji_bills WHERE " + condition;
+        return database.autoCommit(own -> {
+            try (PreparedStatement statement = prepare(own, 0, sql, values); ResultSet found = statement.executeQuery()) {
+                List<Row> rows = new ArrayList<>();
+                while (found.next()) {
+                    Row row = new Row(new Bill(found.getString(1), found.getString(2), found.getString(3), found.getString(4),
+                        Objects.toString(found.getString(5), ""), Premium.forNumber(found.getInt(6)), found.getInt(7)));
+                    row.revision = found.getInt(8);
+                    row.ledgerAid = found.getBigDecimal(9);
+                    row.lock = found.getString(10);
+                    row.unsentSince = found.getLong(11);
+                    if (found.wasNull()) row.unsentSince = null;
+                    rows.add(row);
+                }
+                return rows;
             }
-            return rows;
-        }
+        });
     }
 
-    /** Commits a row as unsent, with a higher revision. */
-    void mark(Row row, int revision) throws SQLException {
-        if (row.unsentSince == null) row.unsentSince = System.currentTimeMillis();
+    /** Gives a row a higher revision, before the ledger hears of it. The lock is null unless a message sends it. */
+    void mark(Row row, int revision, String lock) {
+        long now = System.currentTimeMillis();
         Bill bill = row.bill;
-        try (Connection own = connect()) {
-            if (row.revision > 0) {
-                update(own, row, revision);
-                return;
-            }
-            execute(own, "INSERT INTO gongji_bills (issuer, bill, caller, person, med_type, premium, premium_year, aid, revision, "
-                + "unsent_since, changed) VALUES (?, ?, ?, ?, ?, ?, ?, 0, ?, ?, ?)", bill.issuer(), bill.number, bill.caller, bill.person,
-                bill.medType, bill.premium.getNumber(), bill.year, revision, row.unsentSince, row.unsentSince);
-            row.revision = revision;
+        if (row.revision > 0) {
+            update(row, "revision = ?, ledger_aid = NULL, lock_id = ?, unsent_since = COALESCE(unsent_since, ?), changed = ?", revision, lock, now, now);
+        } else {
+            database.autoCommit(own -> execute(own, "INSERT INTO gongji_bills (issuer, bill, setl_id, caller, person, med_type, premium, "
+                + "premium_year, revision, lock_id, unsent_since, changed) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)", bill.issuer(), bill.number,
+                bill.setlId, bill.caller, bill.person, bill.medType, bill.premium.getNumber(), bill.year, revision, lock, now, now));
         }
-    }
-
-    /** Stores a row in a transaction, or without one at once. */
-    void store(Connection transaction, Row row) throws SQLException {
-        try (Connection own = transaction == null ? connect() : null) {
-            update(own == null ? transaction : own, row, row.revision + 1);
-        }
-    }
-
-    private static void update(Connection connection, Row row, int revision) throws SQLException {
-        String sql = "UPDATE gongji_bills SET aid = ?, revision = ?, changed = ?, unsent_since = " + row.unsentSince
-            + " WHERE issuer = ? AND bill = ? AND revision = ?";
-        int count = execute(connection, sql, row.aid, revision, System.currentTimeMillis(), row.bill.issuer(), row.bill.number, row.revision);
-        if (count != 1) throw new SQLTransientException("bill " + row.bill + " was changed meanwhile, or this transaction cannot see its row");
         row.revision = revision;
     }
 
-    /** Marks the rows that have changed since a moment, once for each restore. */
-    void markAfterRestore(long restoredAt, long since) throws SQLException {
-        try (Connection own = connect()) {
-            try (PreparedStatement known = prepare(own, "SELECT restored_at FROM gongji_restores WHERE restored_at = ?", restoredAt);
-                ResultSet found = known.executeQuery()) {
-                if (found.next()) return;
-            }
+    /** Notes the ledger's answer to a message, whose transaction may yet roll back. */
+    void noteAnswer(Row row, BigDecimal aid) {
+        update(row, "ledger_aid = ?", aid);
+    }
+
+    /** Notes that the ledger has the committed aid. */
+    void noteSent(Row row, BigDecimal aid) {
+        update(row, "ledger_aid = ?, lock_id = NULL, unsent_since = NULL", aid);
+    }
+
+    private void update(Row row, String assignments, Object... values) {
+        String sql = "UPDATE gongji_bills SET " + assignments + " WHERE issuer = ? AND bill = ? AND revision = ?";
+        List<Object> all = new ArrayList<>(Arrays.asList(values));
+        Collections.addAll(all, row.bill.issuer(), row.bill.number, row.revision);
+        database.autoCommit(own -> {
+            if (execute(own, sql, all.toArray()) != 1) throw new SQLTransientException("bill " + row.bill + " was changed meanwhile");
+            return null;
+        });
+    }
+
+    /** Marks the rows that have changed since a moment, once for each restore. Their locks stay. */
+    void markAfterRestore(long restoredAt, long since) {
+        database.autoCommit(own -> {
+            if (Database.exists(own, "SELECT restored_at FROM gongji_restores WHERE restored_at = ?", restoredAt)) return null;
             // If the process ends in between, the rows are marked again.
-            String sql = "UPDATE gongji_bills SET revision = revision + 1, unsent_since = COALESCE(unsent_since, ?) WHERE changed >= ?";
-            try (PreparedStatement marking = prepare(own, sql, System.currentTimeMillis(), since)) {
-                marking.setQueryTimeout(RESTORE_TIMEOUT);
+            String sql = "UPDATE gongji_bills SET revision = revision + 1, ledger_aid = NULL, unsent_since = COALESCE(unsent_since, ?) WHERE changed >= ?";
+            try (PreparedStatement marking = prepare(own, RESTORE_TIMEOUT, sql, System.currentTimeMillis(), since)) {
                 marking.executeUpdate();
             }
-            execute(own, "INSERT INTO gongji_restores (restored_at) VALUES (?)", restoredAt);
-        }
-    }
-
-    private static int execute(Connection connection, String sql, Object... values) throws SQLException {
-        try (PreparedStatement statement = prepare(connection, sql, values)) {
-            return statement.executeUpdate();
-        }
-    }
-
-    private static PreparedStatement prepare(Connection connection, String sql, Object... values) throws SQLException {
-        PreparedStatement statement = connection.prepareStatement(sql);
-        if (!sql.startsWith("SELECT")) statement.setQueryTimeout(TIMEOUT);
-        for (int place = 0; place < values.length; place++) statement.setObject(place + 1, values[place]);
-        return statement;
+            Database.insertIfAbsent(own, "INSERT INTO gongji_restores (restored_at) VALUES (?)", restoredAt);
+            return null;
+        });
     }
 }

@@ -1,20 +1,14 @@
 package gongji.client;
 
 import gongji.client.BillTable.Row;
-import gongji.client.LedgerException.Kind;
+import gongji.client.PlatformException.Kind;
 import gongji.v1.BillRevised;
-import gongji.v1.CheckDonorsRequest;
 import gongji.v1.CheckDonorsResponse;
 import gongji.v1.Consistency;
-import gongji.v1.ForecastRequest;
 import gongji.v1.ForecastResponse;
-import gongji.v1.GetBillRequest;
-import gongji.v1.GetRestoreRequest;
 import gongji.v1.Local;
-import gongji.v1.ReconcileRequest;
 import gongji.v1.ReconcileRow;
 import gongji.v1.ReplyHeader;
-import gongji.v1.ReviseBill;
 import java.math.BigDecimal;
 import java.sql.Connection;
 import java.sql.SQLException;
@@ -23,247 +17,274 @@ import java.time.LocalDate;
 import java.time.ZoneOffset;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Collections;
+import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 import javax.sql.DataSource;
 
 /**
  * Lets relatives pay the bills of a province's platform, as docs/platform.md describes. Any number of threads and instances may use it.
  *
- * <p>A bill is marked as unsent on a connection of this class, before the ledger hears of it. Its aid is stored in your transaction. So if you
- * roll back or crash, the mark stays, and {@link #resend} takes the aid back. Your transaction must see rows that were committed after
- * it began, as with READ COMMITTED, or with MySQL's default.
+ * <p>Your {@link Settlements} are the truth. Before the ledger hears of a bill, your transaction takes a lock, and the bill is marked as unsent on
+ * another connection. Once your transaction has ended, {@link #resend} brings the ledger to whatever it has committed.
+ *
+ * <p>All failures are unchecked: a {@link PlatformException}, or an {@link IllegalStateException} for an unfit connection.
  */
 public final class Platform {
     /** The statements that create its tables. */
-    public static final List<String> SCHEMA = Collections.unmodifiableList(Arrays.asList(
-        "CREATE TABLE gongji_bills (issuer VARCHAR(12) NOT NULL, bill VARCHAR(64) NOT NULL, caller VARCHAR(12) NOT NULL, "
-            + "person VARCHAR(36) NOT NULL, med_type VARCHAR(8), premium INTEGER NOT NULL, premium_year INTEGER NOT NULL, "
-            + "aid NUMERIC(15, 2) NOT NULL, revision INTEGER NOT NULL, unsent_since NUMERIC(15), changed NUMERIC(15) NOT NULL, "
-            + "PRIMARY KEY (issuer, bill))",
-        "CREATE INDEX gongji_bills_person ON gongji_bills (person)",
-        "CREATE INDEX gongji_bills_unsent ON gongji_bills (unsent_since)",
-        "CREATE INDEX gongji_bills_changed ON gongji_bills (changed)",
-        "CREATE TABLE gongji_restores (restored_at NUMERIC(15) NOT NULL)"));
+    public static final List<String> SCHEMA = Schema.CREATE;
+    /** The statements that upgrade the tables of version 0.7.0. */
+    public static final List<String> SCHEMA_UPGRADE = Schema.UPGRADE;
 
-    /** What becomes of a cancellation, a refund or a reversal. */
-    public enum Change {
-        /** Commit your own part. */
-        DONE,
-        /** Refuse the message. */
-        REFUSED,
-        /** The aid is as before, and the message may succeed later. Answer it with HTTP 504. */
-        NO_ANSWER
-    }
-
-    /** The longest wait for a node's word on donors, and for all calls of one message. */
-    private static final Duration CHECK = Duration.ofMillis(500), BUDGET = Duration.ofSeconds(3);
     /** A node that has not heard from the leader for longer may be cut off, or belong to a cluster that a restore has replaced. */
     private static final long MAX_AGE_MS = 2000;
     private static final Consistency LOCAL = Consistency.newBuilder().setLocal(Local.getDefaultInstance()).build();
     private static final Consistency LINEARIZABLE = Consistency.getDefaultInstance();
-    /** The time after which no message is still working on a row. */
+    /** The time after which the timer seldom has to wait for a row's lock. */
     private static final Duration SETTLED = Duration.ofSeconds(10);
     /** Allows for the difference between clocks. */
     private static final Duration MARGIN = Duration.ofMinutes(5);
     private static final Duration ALARM = Duration.ofHours(1);
     private static final ZoneOffset BEIJING = ZoneOffset.ofHours(8);
 
-    private final LedgerClient ownNode, ledger;
+    private final BillCalls ledger;
+    private final Database database;
     private final BillTable table;
+    private final Locks locks;
+    private final Settlements settlements;
     /** The time of the last restore whose rows are marked. */
     private volatile long restoredAt;
 
     /**
-     * Creates an instance. Call {@link #resend} before the first bill, which also opens the connections.
+     * Creates an instance, and checks its tables. Call {@link #resend} before the first bill, which also opens the connections.
      *
-     * @param ownNode a client with only the address of the province's own node
-     * @param ledger another one, with that address and those of some other provinces
-     * @param database a pool for this class alone, with auto-commit, on the database of your transactions
+     * @param ledger a client with the address of the province's own node, and then those of two other provinces
+     * @param key the key with which you compute the ids of patients
+     * @param pool a pool for this class alone, with auto-commit, on the database of your transactions
      */
-    public Platform(LedgerClient ownNode, LedgerClient ledger, DataSource database) {
-        this.ownNode = ownNode;
-        this.ledger = ledger;
+    public Platform(LedgerClient ledger, PersonKey key, DataSource pool, Settlements settlements) {
+        this.ledger = new BillCalls(ledger.stating(key));
+        this.database = new Database(pool);
         this.table = new BillTable(database);
+        this.locks = new Locks(database);
+        this.settlements = settlements;
+        Schema.check(database);
     }
 
-    /** The aid that a new bill would get (2206). It may have any number. Without an answer, there is no aid. */
-    public BigDecimal dryRun(Bill bill, BigDecimal share) {
-        return dryRun(null, bill, share, deadline());
-    }
-
-    /**
-     * Settles a new bill (2207), and returns its aid. The rest of the share is cash.
-     *
-     * @throws SQLException if the aid was not stored. Roll back, and refuse the message.
-     */
-    public BigDecimal settle(Connection transaction, Bill bill, BigDecimal share) throws SQLException {
-        long deadline = deadline();
-        if (dryRun(Objects.requireNonNull(transaction), bill, share, deadline).signum() == 0) return BigDecimal.ZERO;
-        Row row = table.find(bill.issuer(), bill.number).orElse(new Row(bill));
-        if (send(row, share, false, deadline) == Change.DONE) table.store(transaction, row);
-        return row.aid;
+    /** The aid that a new bill would get (2206). It may have any number. */
+    public Aid dryRun(Bill bill, BigDecimal share) {
+        return dryRun(null, bill, share, BillCalls.deadline());
     }
 
     /**
-     * Sets the aid that is to stand after a cancellation (2208), a refund or a reversal (2601). Call it for any bill.
+     * Settles a new bill (2207). Store its aid in your transaction.
      *
-     * @throws SQLException if the aid was not stored. Roll back, and refuse the message.
+     * @throws PlatformException if the database has failed
      */
-    public Change change(Connection transaction, Bill bill, BigDecimal aid) throws SQLException {
-        Objects.requireNonNull(transaction);
-        Row row = table.find(bill.issuer(), bill.number).orElse(new Row(bill));
-        int direction = aid.compareTo(row.aid);
-        if (direction == 0 && row.unsentSince == null) return Change.DONE;
-        Change change = send(row, aid, true, deadline());
-        // Money can be given back later, but only the ledger promises more.
-        if (change != Change.DONE && direction > 0 || change == Change.REFUSED && direction < 0) return change;
-        row.aid = aid;
-        table.store(transaction, row);
-        return Change.DONE;
-    }
-
-    /** Sends the unsent bills as they stand. Call it every minute. Returns those that have been unsent for an hour, for an alert. */
-    public List<Bill> resend() throws SQLException {
+    public Aid settle(Connection transaction, Bill bill, BigDecimal share) {
+        long deadline = BillCalls.deadline();
+        Locks.requireTransaction(transaction);
+        Aid forecast = dryRun(transaction, bill, share, deadline);
+        if (forecast.getAmount().signum() == 0) return forecast;
+        Row row = rowOf(bill);
+        String lock = locks.take(transaction);
+        locks.await(row.lock);
         try {
-            noteRestore(ledger.getRestore(GetRestoreRequest.getDefaultInstance()).getHeader());
-            long settled = System.currentTimeMillis() - SETTLED.toMillis();
-            for (Row row : table.select("unsent_since > 0 AND changed <= ?", settled)) resend(row, deadline());
-        } catch (LedgerException failure) {
+            BigDecimal aid = send(row, lock, share, false, deadline);
+            table.noteAnswer(row, aid);
+            return Aid.of(aid);
+        } catch (PlatformException failure) {
+            if (failure.getKind() == Kind.DATABASE) throw failure;
+            return cash(bill, failure);
+        }
+    }
+
+    /**
+     * Sets the aid that is to stand after a cancellation (2208), a refund or a reversal (2601). Call it for any bill, and store that aid in your
+     * transaction.
+     *
+     * @throws PlatformException if the change is refused, more aid has no answer, or the database has failed
+     */
+    public void change(Connection transaction, Bill bill, BigDecimal aid) {
+        long deadline = BillCalls.deadline();
+        Locks.requireTransaction(transaction);
+        Row row = rowOf(bill);
+        locks.await(row.lock);
+        int direction = aid.compareTo(committedAid(bill));
+        if (direction == 0 && (row.revision == 0 || row.unsentSince == null && row.ledgerHas(aid))) return;
+        try {
+            table.noteAnswer(row, send(row, locks.take(transaction), aid, true, deadline));
+        } catch (PlatformException failure) {
+            // Money can be given back later, but only the ledger promises more.
+            if (failure.getKind() == Kind.DATABASE || direction > 0 || direction < 0 && failure.getKind() == Kind.REFUSED) throw failure;
+            warnUnsent(row, failure);
+        }
+    }
+
+    /**
+     * Brings the ledger to the committed aid of the unsent bills. Call it every minute.
+     *
+     * @return the texts of alerts: for each bill that has been unsent for an hour, and for a wrong request, certificate, clock or key
+     */
+    public List<String> resend() {
+        try {
+            noteRestore(ledger.header());
+            mend(table.select("unsent_since > 0 AND changed <= ?", System.currentTimeMillis() - SETTLED.toMillis()), BillCalls::deadline);
+        } catch (PlatformException failure) {
+            if (failure.getKind() == Kind.DATABASE) throw failure;
             Retry.LOG.warning("no bill is sent again now: " + failure.getMessage());
         }
-        List<Bill> overdue = new ArrayList<>();
-        for (Row row : table.select("unsent_since <= ?", System.currentTimeMillis() - ALARM.toMillis())) overdue.add(row.bill);
-        return overdue;
+        List<String> alerts = new ArrayList<>();
+        ledger.takeRejection().ifPresent(rejection -> alerts.add("the ledger rejects this platform's calls: " + rejection));
+        for (Row row : table.select("unsent_since <= ?", System.currentTimeMillis() - ALARM.toMillis())) {
+            alerts.add("bill " + row.bill + " has been unsent for an hour");
+        }
+        return alerts;
     }
 
     /**
-     * Compares a day of a province with the ledger, and sends the bills again that differ.
+     * Compares the bills that have changed on a day, in the ledger or in the platform, and brings the ledger to their committed aid.
      *
      * @param premiums gets the rows of all premiums, also of those from the app and the counters
      * @return the issuers and numbers of the bills that still differ
      */
-    public Set<String> reconcile(String province, LocalDate day, Consumer<ReconcileRow> premiums) throws SQLException, LedgerException {
+    public Set<String> reconcile(String province, LocalDate day, Consumer<ReconcileRow> premiums) {
+        // The keys are an issuer and a number in the ledger.
         Map<List<String>, BigDecimal> standing = new HashMap<>();
+        ledger.readDay(province, day, row -> {
+            boolean isPremium = row.getInstitution().isEmpty();
+            if (isPremium) premiums.accept(row);
+            if (row.getBill().isEmpty()) return;
+            // A premium from the app may have the number of a bill, so only the bill itself can tell.
+            standing.put(Arrays.asList(isPremium ? province : row.getInstitution(), row.getBill()), isPremium ? null : new BigDecimal(row.getStandingAid()));
+        });
+        Map<List<String>, String> setlIds = new HashMap<>();
+        database.autoCommit(own -> {
+            settlements.changedOn(own, day, (issuer, setlId) -> setlIds.put(Arrays.asList(issuer, Bills.number(setlId)), setlId));
+            return null;
+        });
+        Set<List<String>> keys = new HashSet<>(standing.keySet());
+        keys.addAll(setlIds.keySet());
         long start = day.atStartOfDay(BEIJING).toInstant().toEpochMilli();
         for (Row row : table.select("changed >= ? AND changed < ?", start, start + Duration.ofDays(1).toMillis())) {
-            standing.put(Arrays.asList(row.bill.issuer(), row.bill.number), null);
+            keys.add(Arrays.asList(row.bill.issuer(), row.bill.number));
         }
-        ledger.reconcile(ReconcileRequest.newBuilder().setArea(province).setDay(day.toString()).build(), part -> {
-            for (ReconcileRow row : part.getRowsList()) {
-                boolean isPremium = row.getInstitution().isEmpty();
-                if (isPremium) premiums.accept(row);
-                if (row.getBill().isEmpty()) continue;
-                // A premium from the app may have the number of a bill, so only the bill itself can tell.
-                standing.put(Arrays.asList(isPremium ? province : row.getInstitution(), row.getBill()),
-                    isPremium ? null : new BigDecimal(row.getStandingAid()));
-            }
-        });
+
         Set<String> differing = new TreeSet<>();
-        for (Map.Entry<List<String>, BigDecimal> entry : standing.entrySet()) {
-            String issuer = entry.getKey().get(0), number = entry.getKey().get(1);
-            Optional<Row> row = table.find(issuer, number);
-            BigDecimal own = row.map(found -> found.aid).orElse(BigDecimal.ZERO);
-            if (entry.getValue() != null && own.compareTo(entry.getValue()) == 0 || own.compareTo(aidInLedger(issuer, number)) == 0) continue;
-            if (!row.isPresent() || !resend(row.get(), deadline())) differing.add(issuer + " " + number);
+        List<Row> wrong = new ArrayList<>();
+        for (List<String> key : keys) {
+            String issuer = key.get(0);
+            String number = key.get(1);
+            try {
+                Optional<Row> row = table.find(issuer, number);
+                BigDecimal own = row.isPresent() ? committedAid(row.get().bill) : committedAid(issuer, setlIds.getOrDefault(key, number));
+                boolean isCash = !row.isPresent() && own.signum() == 0 && !standing.containsKey(key);
+                BigDecimal listed = standing.get(key);
+                if (isCash || listed != null && own.compareTo(listed) == 0 || own.compareTo(ledger.aid(issuer, number)) == 0) continue;
+                if (row.isPresent()) {
+                    row.get().ledgerAid = null;
+                    wrong.add(row.get());
+                } else {
+                    differing.add(issuer + " " + number);
+                }
+            } catch (PlatformException failure) {
+                if (failure.getKind() != Kind.DATABASE) throw failure;
+                Retry.LOG.warning("bill " + issuer + " " + number + " is not compared: " + failure.getMessage());
+                differing.add(issuer + " " + number);
+            }
         }
+        for (Row row : mend(wrong, BillCalls::deadline)) differing.add(row.bill.toString());
         return differing;
     }
 
-    private BigDecimal dryRun(Connection transaction, Bill bill, BigDecimal share, long deadline) {
+    private Aid dryRun(Connection transaction, Bill bill, BigDecimal share, long deadline) {
         try {
-            CheckDonorsResponse donors = checkDonors(bill.person);
-            if (donors.getHasNoDonors() || share.signum() == 0) return BigDecimal.ZERO;
+            // An answer counts at any age: if the node is cut off, no relative could pay anyway.
+            CheckDonorsResponse donors = ledger.checkDonors(bill.person, deadline);
+            if (donors.getHasNoDonors() || share.signum() == 0) return Aid.NONE;
             noteRestore(donors.getHeader());
             // A settlement gets its aid from the revision, so it needs the leader's forecast only to believe that there is none.
             boolean isLocal = transaction != null && donors.getHeader().getAgeMs() <= MAX_AGE_MS;
             ForecastResponse forecast;
             do {
-                resendFor(transaction, bill.person, deadline);
-                forecast = forecast(bill, share, isLocal ? LOCAL : LINEARIZABLE, deadline);
-                if (isLocal && aidIn(forecast).signum() == 0) forecast = forecast(bill, share, LINEARIZABLE, deadline);
+                mendFor(transaction, bill.person, deadline);
+                forecast = ledger.forecast(bill, share, isLocal ? LOCAL : LINEARIZABLE, deadline);
+                if (isLocal && !givesAid(forecast)) forecast = ledger.forecast(bill, share, LINEARIZABLE, deadline);
             } while (noteRestore(forecast.getHeader()));
-            return aidIn(forecast);
-        } catch (LedgerException | SQLException failure) {
-            Retry.LOG.warning("bill " + bill + " gets no aid: " + failure.getMessage());
-            return BigDecimal.ZERO;
+            return Aid.of(new BigDecimal(ledger.revised(new Answer(forecast.getResult())).getAid()));
+        } catch (PlatformException failure) {
+            return cash(bill, failure);
         }
     }
 
-    private ForecastResponse forecast(Bill bill, BigDecimal share, Consistency consistency, long deadline) throws LedgerException {
-        LedgerClient issuer = until(deadline).actingAs(bill.caller());
-        ReviseBill trial = bill.revision(1, share, false).toBuilder().setBill("dry-run").build();
-        return issuer.forecast(ForecastRequest.newBuilder().setTransaction(issuer.prepare(trial)).setConsistency(consistency).build());
+    private static boolean givesAid(ForecastResponse forecast) {
+        return new Answer(forecast.getResult()).getEvent(BillRevised.class).filter(event -> new BigDecimal(event.getAid()).signum() > 0).isPresent();
     }
 
-    private static BigDecimal aidIn(ForecastResponse forecast) {
-        return new Answer(forecast.getResult()).getEvent(BillRevised.class).map(event -> new BigDecimal(event.getAid())).orElse(BigDecimal.ZERO);
+    private static Aid cash(Bill bill, PlatformException failure) {
+        Retry.LOG.warning("bill " + bill + " gets no aid: " + failure.getMessage());
+        return Aid.lostTo(failure);
     }
 
-    /** An answer counts at any age: if the node is cut off, no relative could pay anyway. */
-    private CheckDonorsResponse checkDonors(String person) throws LedgerException {
-        CheckDonorsRequest request = CheckDonorsRequest.newBuilder().setPerson(person).build();
+    /** Mends a patient's unsent bills, which may hold quota or have lost it. */
+    private void mendFor(Connection transaction, String person, long deadline) {
+        List<Row> rows = table.select("person = ? AND unsent_since > 0", person);
+        rows.removeIf(row -> transaction != null && locks.isHeldBy(transaction, row.lock));
+        mend(rows, () -> deadline);
+    }
+
+    /** Brings the ledger to the committed aid of rows. Returns those for which that has failed. */
+    private List<Row> mend(List<Row> rows, LongSupplier deadline) {
+        List<Row> failed = new ArrayList<>();
+        Map<Row, BigDecimal> committed = new HashMap<>();
+        for (Row row : rows) {
+            attempt(row, failed, () -> {
+                locks.await(row.lock);
+                BigDecimal aid = committedAid(row.bill);
+                if (row.ledgerHas(aid)) table.noteSent(row, aid);
+                else committed.put(row, aid);
+            });
+        }
+        List<Row> differing = new ArrayList<>(committed.keySet());
+        // Lower aid comes first, because it frees quota.
+        differing.sort(Comparator.comparing(committed::get));
+        for (Row row : differing) attempt(row, failed, () -> table.noteSent(row, send(row, null, committed.get(row), true, deadline.getAsLong())));
+        return failed;
+    }
+
+    private static void attempt(Row row, List<Row> failed, Runnable step) {
         try {
-            return ownNode.within(CHECK).checkDonors(request);
-        } catch (LedgerException downOrBehind) {
-            return ledger.within(CHECK).checkDonors(request);
+            step.run();
+        } catch (PlatformException failure) {
+            warnUnsent(row, failure);
+            failed.add(row);
         }
     }
 
-    /** Sends a patient's unsent bills, which may hold quota or have lost it. */
-    private void resendFor(Connection transaction, String person, long deadline) throws SQLException {
-        for (Row row : table.select("person = ? AND unsent_since > 0", person)) {
-            if (transaction == null || !BillTable.hasChanged(transaction, row)) resend(row, deadline);
-        }
+    private static void warnUnsent(Row row, PlatformException failure) {
+        Retry.LOG.warning("bill " + row.bill + " stays unsent: " + failure.getMessage());
     }
 
-    /** Returns true if the ledger now has the row's aid. */
-    private boolean resend(Row row, long deadline) {
-        try {
-            if (send(row, row.aid, true, deadline) != Change.DONE) return false;
-            table.store(null, row);
-            return true;
-        } catch (SQLException failure) {
-            Retry.LOG.warning("bill " + row.bill + " stays unsent: " + failure.getMessage());
-            return false;
+    /** Marks a row whose last lock has ended, and sends a revision. Returns its aid. */
+    private BigDecimal send(Row row, String lock, BigDecimal amount, boolean exact, long deadline) {
+        for (int revision = row.revision + 1; ; ) {
+            table.mark(row, revision, lock);
+            BillRevised revised = ledger.revise(row.bill, revision, amount, exact, deadline);
+            if (revised.getRevision() <= revision) return new BigDecimal(revised.getAid());
+            // The next mark fails if another message has overtaken this one. Otherwise, the database has lost revisions.
+            revision = revised.getRevision() + 1;
         }
-    }
-
-    /** Marks a row, and sends a revision. If that is done, the row gets its aid, and must still be stored. */
-    private Change send(Row row, BigDecimal amount, boolean exact, long deadline) throws SQLException {
-        table.mark(row, row.revision + 1);
-        Answer answer;
-        try {
-            LedgerClient issuer = until(deadline).actingAs(row.bill.caller());
-            answer = issuer.submit(issuer.prepare(row.bill.revision(row.revision, amount, exact)));
-        } catch (LedgerException failure) {
-            Retry.LOG.warning("bill " + row.bill + " was not sent: " + failure.getMessage());
-            return Change.NO_ANSWER;
-        }
-        Optional<BillRevised> revised = answer.getEvent(BillRevised.class);
-        if (!revised.isPresent()) {
-            Retry.LOG.warning("bill " + row.bill + " stays unsent: " + answer);
-            return answer.getOutcome() == Answer.Outcome.REFUSED ? Change.REFUSED : Change.NO_ANSWER;
-        }
-        if (revised.get().getRevision() > row.revision) {
-            // The mark fails if another message has overtaken this one. Otherwise, the database has lost revisions.
-            table.mark(row, revised.get().getRevision());
-            return send(row, amount, exact, deadline);
-        }
-        row.aid = new BigDecimal(revised.get().getAid());
-        row.unsentSince = null;
-        return Change.DONE;
     }
 
     /** Marks the rows that a restore may have lost. Returns true if the restore is new to this instance. */
-    private boolean noteRestore(ReplyHeader header) throws SQLException {
+    private boolean noteRestore(ReplyHeader header) {
         long at = header.getRestoredAt().getSeconds() * 1000;
         if (at == 0 || at == restoredAt) return false;
         table.markAfterRestore(at, header.getLostAfter().getSeconds() * 1000 - MARGIN.toMillis());
@@ -271,22 +292,25 @@ public final class Platform {
         return true;
     }
 
-    private BigDecimal aidInLedger(String issuer, String number) throws LedgerException {
-        try {
-            return new BigDecimal(ledger.getBill(GetBillRequest.newBuilder().setIssuer(issuer).setBill(number).build()).getBill().getAid());
-        } catch (LedgerException failure) {
-            if (failure.getKind() == Kind.ABSENT) return BigDecimal.ZERO;
-            throw failure;
-        }
+    private Row rowOf(Bill bill) {
+        return table.find(bill.issuer(), bill.number).orElse(new Row(bill));
     }
 
-    private static long deadline() {
-        return System.nanoTime() + BUDGET.toNanos();
+    private BigDecimal committedAid(Bill bill) {
+        return committedAid(bill.issuer(), bill.setlId);
     }
 
-    private LedgerClient until(long deadline) throws LedgerException {
-        Duration left = Duration.ofNanos(deadline - System.nanoTime());
-        if (left.toMillis() < 1) throw new LedgerException(Kind.NOT_SENT, "the message has used up its time");
-        return ledger.within(left).attempting(BUDGET.dividedBy(2));
+    private BigDecimal committedAid(String issuer, String setlId) {
+        BigDecimal aid = database.autoCommit(own -> {
+            // Its hash would name no settlement, and the aid would be taken back.
+            if (setlId == null) throw new SQLException("its row in gongji_bills lacks the setl_id");
+            try {
+                return settlements.aid(own, issuer, setlId);
+            } catch (RuntimeException failure) {
+                // One such bill must not stop the timer for all others.
+                throw new SQLException("Settlements.aid has failed: " + failure, failure);
+            }
+        });
+        return aid == null ? BigDecimal.ZERO : aid;
     }
 }
