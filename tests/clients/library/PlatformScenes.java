@@ -221,11 +221,13 @@ public class PlatformScenes {
 
     private void paysWhileTheOwnNodeIsUnfit(String newNode) throws Exception {
         try (ServerSocket silent = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
-            String[][] unfit = {{newNode, closedPort()}, {"127.0.0.1:" + silent.getLocalPort(), newNode}, {closedPort(), newNode}};
+            String hung = "127.0.0.1:" + silent.getLocalPort();
+            String[][] unfit = {{newNode, closedPort()}, {hung, hung}, {closedPort(), newNode}};
             for (String[] two : unfit) {
                 try (Client three = client(two[0], two[1], Scenes.NODES)) {
                     platform = platform(three);
-                    Scenes.same(Collections.emptyList(), platform.resend());
+                    tills.sql.update("UPDATE gongji_bills SET unsent_since = changed");
+                    Scenes.same(0, timer());
                     Scenes.same(SHARE, tills.in.plain(() -> settle("via-" + two[0])));
                 }
             }

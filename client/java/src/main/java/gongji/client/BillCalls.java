@@ -69,9 +69,9 @@ final class BillCalls {
         return answer.getEvent(BillRevised.class).orElseThrow(() -> PlatformException.of(answer));
     }
 
-    /** Asks the own node first, so that all calls return to it once it answers. */
+    /** Asks the own node first, so that all calls return to it once it answers. No patient waits, so there is time for two silent nodes. */
     ReplyHeader header() {
-        return call(() -> until(deadline()).fromFirstNode().getRestore(GetRestoreRequest.getDefaultInstance()).getHeader());
+        return call(() -> until(deadline() + BUDGET.toNanos()).fromFirstNode().getRestore(GetRestoreRequest.getDefaultInstance()).getHeader());
     }
 
     void readDay(String province, LocalDate day, Consumer<ReconcileRow> rows) {
