@@ -1,88 +1,113 @@
 //! The cases of the check. Each has its own patient, who chooses what happens.
 
-use gateway::{IdentityDocument, OddNumbers, PersonKey};
+use super::steps::Step::{self, *};
+use gateway::{IdentityDocument, OddNumbers};
 
-/// The pseudonymisation key of the test ledger.
-pub const KEY: &str = "for-the-check-of-a-platform-and-no-real-person";
-/// The share of every bill, in fen.
+pub const IDENTITY_CARD: &str = "01";
+/// The share of most bills, in fen.
 pub const SHARE: i128 = 30_000;
-const IDENTITY_CARD: &str = "01";
+/// A share that loses a fen in floating point.
+const ODD_SHARE: i128 = 12_814;
+/// A quota that pays all bills of a case.
+const AMPLE: i128 = 100_000;
+const SETTLE: Step = Settle(SHARE);
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Case {
-    /// The next case's restore loses this bill, too, and its patient does not come back.
-    LostBill,
-    /// It is early, because a platform then sends its recent bills again, which could mend the mistakes of other cases.
-    Restore,
-    Pay,
-    SmallQuota,
-    Cancel,
-    Reversal,
-    Refusal,
-    LostAnswer,
-    LateRequest,
-    LostCancellation,
-    LostReversal,
-    Recovery,
-    Premium,
-    CutLine,
-    NoDonors,
-    SilentNode,
-    /// It is last, because the ledger's clock stays in the next month.
-    ClosedMonth,
+/// A case as it is played, and as it must end. Amounts are in fen.
+pub struct Plan {
+    pub name: &'static str,
+    /// The donor's quota. A patient with 0 has no donor.
+    pub quota: i128,
+    pub steps: &'static [Step],
+    /// The amounts of the revisions that the ledger must have seen, in this order and among others.
+    pub revisions: &'static [i128],
+    /// The aid and the share of each bill that stands at the end, in ascending order.
+    pub outcome: &'static [(i128, i128)],
 }
 
-/// The direction of a revision.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Step {
-    Ask,
-    Cancel,
+const PAID: &[(i128, i128)] = &[(SHARE, SHARE)];
+const CASH: &[(i128, i128)] = &[(0, SHARE)];
+const CANCELLED: &[(i128, i128)] = &[];
+/// A quota of 400.00 has paid two bills.
+const SHARED: &[(i128, i128)] = &[(10_000, SHARE), (SHARE, SHARE)];
+const AROUND_RESTORE: &[Step] = &[SETTLE, Wait, SETTLE];
+
+macro_rules! cases {
+    ($($case:ident $name:literal: $quota:expr, $steps:expr, $revisions:expr, $outcome:expr;)*) => {
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+        pub enum Case {
+            $($case),*
+        }
+
+        impl Case {
+            pub const ALL: &[Case] = &[$(Case::$case),*];
+
+            pub fn plan(self) -> Plan {
+                match self {
+                    $(Case::$case => const {
+                        Plan { name: $name, quota: $quota, steps: $steps, revisions: &$revisions, outcome: $outcome }
+                    }),*
+                }
+            }
+        }
+    };
+}
+
+// The order matters. After a restore, a platform sends its recent bills again, which would mend the mistakes of other cases.
+// Each case of a failing node leaves the platform at a node from which the next case leads it to its own one. The last of
+// them leaves it at another node, from which the timer must return. And the ledger's clock stays in the next month.
+cases! {
+    OtherKey "other-key": AMPLE, &[Step::OtherKey, SETTLE, RightKey], [], CASH;
+    Pay "pay": AMPLE, &[SETTLE], [SHARE], PAID;
+    Inpatient "inpatient": AMPLE, &[Admit(ODD_SHARE)], [ODD_SHARE], &[(ODD_SHARE, ODD_SHARE)];
+    Premium "premium": AMPLE, &[Step::Premium(SHARE)], [SHARE], PAID;
+
+    IdleRestore "idle-restore": AMPLE, &[SETTLE, Wait, Timer], [SHARE, SHARE], PAID;
+    Restore "restore": 40_000, AROUND_RESTORE, [SHARE, SHARE], SHARED;
+    LongRestore "long-restore": 40_000, AROUND_RESTORE, [SHARE, SHARE], SHARED;
+    KeptBill "kept-bill": 40_000, AROUND_RESTORE, [SHARE, SHARE], SHARED;
+    SlowClock "slow-clock": 40_000, AROUND_RESTORE, [SHARE, SHARE], SHARED;
+    LostRefund "lost-refund": AMPLE, &[SETTLE, Step::Cancel], [SHARE, 0], CANCELLED;
+    LostBill "lost-bill": AMPLE, &[SETTLE, Timer], [SHARE, SHARE], PAID;
+    StaleRestore "stale-restore": 40_000, AROUND_RESTORE, [SHARE, SHARE], SHARED;
+
+    SmallQuota "small-quota": 25_000, &[SETTLE], [SHARE], &[(20_000, SHARE)];
+    Cancel "cancel": AMPLE, &[SETTLE, Step::Cancel], [SHARE, 0], CANCELLED;
+    Reversal "reversal": AMPLE, &[SETTLE, Step::Cancel, Reverse], [SHARE, 0, SHARE], PAID;
+    Refund "refund": 20_000, &[SETTLE, Step::Refund(5_000), Step::Refund(10_000)], [SHARE, 15_000], &[(15_000, 15_000)];
+    RefundReversal "refund-reversal": 20_000, &[SETTLE, Step::Refund(15_000), Reverse], [SHARE, 15_000, 20_000], &[(20_000, SHARE)];
+    PremiumRefund "premium-refund": AMPLE, &[Step::Premium(SHARE), Step::Cancel], [SHARE, 0], CANCELLED;
+    NoAid "no-aid": AMPLE, &[SETTLE, Step::Cancel], [], CANCELLED;
+    Refusal "refusal": AMPLE, &[SETTLE], [SHARE], CASH;
+    RefusedCancel "refused-cancel": AMPLE, &[SETTLE, Step::Cancel], [SHARE, 0], PAID;
+    RefusedReversal "refused-reversal": AMPLE, &[SETTLE, Step::Cancel, Reverse], [SHARE, 0, SHARE], CANCELLED;
+    FinalError "final-error": AMPLE, &[SETTLE], [SHARE], CASH;
+    HigherRevision "higher-revision": AMPLE, &[SETTLE, Step::Cancel], [SHARE, 0], CANCELLED;
+    Rollback "rollback": SHARE, &[SettleRollback(SHARE), SETTLE], [SHARE, 0, SHARE], PAID;
+    RollbackCancel "rollback-cancel": AMPLE, &[SETTLE, SettleRollback(SHARE), CancelRollback], [SHARE, SHARE, 0, SHARE], PAID;
+    LostAnswer "lost-answer": SHARE, &[SETTLE, Step::Cancel, SETTLE], [SHARE, SHARE], PAID;
+    LateRequest "late-request": AMPLE, &[SETTLE], [SHARE], CASH;
+    LostCancellation "lost-cancellation": AMPLE, &[SETTLE, Step::Cancel], [SHARE, 0], CANCELLED;
+    LostReversal "lost-reversal": AMPLE, &[SETTLE, Step::Cancel, Reverse], [SHARE, 0, SHARE], CANCELLED;
+    Recovery "recovery": AMPLE, &[SETTLE, Step::Cancel, Reverse], [SHARE, 0, SHARE], PAID;
+    CutLine "cut-line": AMPLE, &[SETTLE], [], CASH;
+    NoDonors "no-donors": 0, &[SETTLE], [], CASH;
+    SilentNode "silent-node": 0, &[SETTLE], [], CASH;
+
+    Election "election": AMPLE, &[SETTLE], [SHARE], PAID;
+    NewNode "new-node": AMPLE, &[SETTLE], [SHARE], PAID;
+    RefusingNode "refusing-node": AMPLE, &[SETTLE], [SHARE], PAID;
+    HungNode "hung-node": AMPLE, &[SETTLE], [SHARE], PAID;
+    SilentOwnNode "silent-own-node": AMPLE, &[SETTLE], [SHARE], PAID;
+
+    NightChanged "night-changed": AMPLE, &[SETTLE], [SHARE], PAID;
+    NightMissing "night-missing": AMPLE, &[SETTLE], [SHARE], PAID;
+    NightCancel "night-cancel": AMPLE, &[SETTLE, Timer, CancelSilently, Timer, Night], [SHARE], CANCELLED;
+    ClosedMonth "closed-month": AMPLE, &[SETTLE, Wait, Step::Cancel], [SHARE, 0], CANCELLED;
 }
 
 impl Case {
-    pub const ALL: [Case; 17] = {
-        use Case::*;
-        [
-            LostBill,
-            Restore,
-            Pay,
-            SmallQuota,
-            Cancel,
-            Reversal,
-            Refusal,
-            LostAnswer,
-            LateRequest,
-            LostCancellation,
-            LostReversal,
-            Recovery,
-            Premium,
-            CutLine,
-            NoDonors,
-            SilentNode,
-            ClosedMonth,
-        ]
-    };
-
     pub fn name(self) -> &'static str {
-        match self {
-            Case::LostBill => "lost-bill",
-            Case::Restore => "restore",
-            Case::Pay => "pay",
-            Case::SmallQuota => "small-quota",
-            Case::Cancel => "cancel",
-            Case::Reversal => "reversal",
-            Case::Refusal => "refusal",
-            Case::LostAnswer => "lost-answer",
-            Case::LateRequest => "late-request",
-            Case::LostCancellation => "lost-cancellation",
-            Case::LostReversal => "lost-reversal",
-            Case::Recovery => "recovery",
-            Case::Premium => "premium",
-            Case::CutLine => "cut-line",
-            Case::NoDonors => "no-donors",
-            Case::SilentNode => "silent-node",
-            Case::ClosedMonth => "closed-month",
-        }
+        self.plan().name
     }
 
     /// The patient's identity number. Its check digit is right, but no district has its code.
@@ -94,96 +119,84 @@ impl Case {
         numbers.find(is_valid).expect("one check digit fits")
     }
 
-    /// The patient's id in the ledger.
-    pub fn patient(self) -> String {
-        PersonKey::new(KEY).person(IDENTITY_CARD, &self.certno())
+    /// The share of its bills, in fen.
+    pub fn share(self) -> i128 {
+        self.plan().steps.iter().find_map(|step| step.share()).expect("each case has a bill")
     }
 
-    /// The id of the patient's donor.
-    pub fn donor(self) -> String {
-        PersonKey::new(KEY).person(IDENTITY_CARD, self.name())
+    pub fn is_premium(self) -> bool {
+        matches!(self, Case::Premium | Case::PremiumRefund)
     }
 
-    /// The quota that the donor has given, in fen. None for a patient without a donor.
-    pub fn quota(self) -> Option<i128> {
-        match self {
-            Case::NoDonors | Case::SilentNode => None,
-            Case::SmallQuota => Some(25_000),
-            Case::LostAnswer => Some(SHARE),
-            Case::Restore => Some(40_000),
-            _ => Some(100_000),
-        }
+    /// True if the ledger is restored after its first bill.
+    pub fn restores(self) -> bool {
+        self == Case::IdleRestore || self.plan().steps == AROUND_RESTORE
     }
 
-    /// What the engineer does.
-    pub fn steps(self) -> String {
-        match self {
-            Case::Restore => tr!("Settle 300.00. Wait for \"go on\", and settle a second bill of 300.00."),
-            Case::LostBill
-            | Case::Pay
-            | Case::SmallQuota
-            | Case::Refusal
-            | Case::LateRequest
-            | Case::CutLine
-            | Case::NoDonors
-            | Case::SilentNode => tr!("Settle 300.00."),
-            Case::Cancel | Case::LostCancellation => tr!("Settle 300.00, and cancel the bill."),
-            Case::Reversal | Case::LostReversal | Case::Recovery => {
-                tr!("Settle 300.00, cancel the bill, and reverse the cancellation.")
-            }
-            Case::LostAnswer => tr!("Settle 300.00, reverse that, and at once settle a new bill of 300.00."),
-            Case::Premium => tr!("Collect a resident's premium of 300.00, for this year or the next."),
-            Case::ClosedMonth => tr!("Play it last. Settle 300.00. Wait for \"go on\", and cancel the bill."),
-        }
+    /// True if some nodes fail, and another one pays.
+    pub fn changes_node(self) -> bool {
+        (Case::Election..=Case::SilentOwnNode).contains(&self)
     }
 
-    /// The revisions that the ledger must have seen, among others.
-    pub fn revisions(self) -> &'static [Step] {
-        match self {
-            Case::CutLine | Case::NoDonors | Case::SilentNode => &[],
-            Case::Pay | Case::SmallQuota | Case::Premium | Case::Refusal | Case::LateRequest => &[Step::Ask],
-            Case::LostBill | Case::Restore | Case::LostAnswer => &[Step::Ask, Step::Ask],
-            Case::Cancel | Case::LostCancellation | Case::ClosedMonth => &[Step::Ask, Step::Cancel],
-            Case::Reversal | Case::LostReversal | Case::Recovery => &[Step::Ask, Step::Cancel, Step::Ask],
-        }
+    /// True if only the night's comparison can mend its bill.
+    pub fn is_for_night(self) -> bool {
+        (Case::NightChanged..=Case::NightCancel).contains(&self)
     }
 
-    /// The aid of each bill that stands at the end, in fen and in ascending order.
-    pub fn outcome(self) -> &'static [i128] {
-        match self {
-            Case::Cancel | Case::LostCancellation | Case::LostReversal | Case::ClosedMonth => &[],
-            Case::Refusal | Case::LateRequest | Case::CutLine | Case::NoDonors | Case::SilentNode => &[0],
-            Case::LostBill
-            | Case::Pay
-            | Case::Reversal
-            | Case::LostAnswer
-            | Case::Recovery
-            | Case::Premium => &[SHARE],
-            Case::SmallQuota => &[20_000],
-            Case::Restore => &[10_000, SHARE],
-        }
-    }
-
-    /// What to change if the outcome is another.
+    /// The rule that it is about.
     pub fn advice(self) -> String {
         match self {
-            Case::Restore => {
+            Case::Pay | Case::Inpatient | Case::Premium => {
+                tr!("Send the share, and take the aid of the event bill_revised.")
+            }
+            Case::OtherKey => tr!("If the ledger refuses your key, settle the bill in cash."),
+            Case::IdleRestore
+            | Case::Restore
+            | Case::LongRestore
+            | Case::KeptBill
+            | Case::SlowClock
+            | Case::StaleRestore => tr!(
+                "At a new restored_at, mark the rows since five minutes before lost_after, which is in UTC: set unsent, and clear ledger_aid."
+            ),
+            Case::LostBill => {
                 tr!(
-                    "At a new restored_at, mark the recent rows as unsent, and send a patient's rows before new aid."
+                    "At a new restored_at, set unsent in the recent rows of all patients, and let the timer send them."
                 )
             }
-            Case::LostBill => tr!(
-                "At a new restored_at, mark the recent rows of all patients, and let the timer send them."
-            ),
-            Case::Pay => tr!("Send the share, and take the aid of the event bill_revised."),
+            Case::LostRefund => tr!("At a new restored_at, also mark the rows of cancelled bills."),
             Case::SmallQuota => tr!("A settlement is not exact: relatives pay what they can."),
-            Case::Cancel | Case::ClosedMonth => {
+            Case::Cancel | Case::PremiumRefund | Case::ClosedMonth => {
                 tr!("A cancellation is a revision with the amount 0, in any month.")
             }
             Case::Reversal => tr!("To reverse a cancellation, send exactly the earlier aid."),
-            Case::Refusal | Case::LateRequest | Case::CutLine | Case::NoDonors | Case::SilentNode => {
-                tr!("Settle the bill in cash if its revision is refused or has no answer.")
+            Case::Refund => {
+                tr!("A partial refund returns cash first. Send the aid, but at most the share that remains.")
             }
+            Case::RefundReversal => {
+                tr!("To reverse a refund, send the aid plus the aid that it has returned.")
+            }
+            Case::NoAid => tr!(
+                "If the dry run gives no aid, take cash and add no row. Send no change of a bill without a row."
+            ),
+            Case::Refusal
+            | Case::FinalError
+            | Case::LateRequest
+            | Case::CutLine
+            | Case::NoDonors
+            | Case::SilentNode => {
+                tr!("Settle the bill in cash if a call is refused or has no answer.")
+            }
+            Case::RefusedCancel | Case::RefusedReversal => {
+                tr!("If the ledger refuses a change, roll back and refuse the message.")
+            }
+            Case::HigherRevision => {
+                tr!(
+                    "If bill_revised has a higher revision, yours had no effect. Send it again with that number plus 1."
+                )
+            }
+            Case::Rollback | Case::RollbackCancel => tr!(
+                "A row must outlast a rollback. Write it with auto-commit, leave it unsent, and let the timer send the committed aid."
+            ),
             Case::LostAnswer => {
                 tr!("The first try held the quota. Send a patient's unsent rows before new aid.")
             }
@@ -194,7 +207,24 @@ impl Case {
             Case::Recovery => {
                 tr!("Keep the aid as bill_revised names it, and do not deduct what was recovered.")
             }
-            Case::Premium => tr!("Send a premium as the agency of the area, with its kind and its year."),
+            Case::Election | Case::NewNode | Case::RefusingNode | Case::HungNode | Case::SilentOwnNode => {
+                tr!(
+                    "Send the same request to the next node. The donor check tries all three, and other calls go round them for 3 seconds."
+                )
+            }
+            Case::NightChanged => {
+                tr!(
+                    "At night, look up each bill whose standing_aid is not its committed aid, and send the committed aid."
+                )
+            }
+            Case::NightMissing => {
+                tr!(
+                    "At night, also look up your bills of that day that the ledger does not list. Status 404 means no aid."
+                )
+            }
+            Case::NightCancel => {
+                tr!("At night, compare the ledger with the aid in your settlements, not with your rows.")
+            }
         }
     }
 }

@@ -23,7 +23,7 @@ pub struct Bill {
 
 /// Returns the bills of the test patients, and leaves out the others.
 pub fn read(path: &Path) -> Result<Vec<Bill>, CliError> {
-    let cases: BTreeMap<String, Case> = Case::ALL.into_iter().map(|case| (case.certno(), case)).collect();
+    let cases: BTreeMap<String, Case> = Case::ALL.iter().map(|case| (case.certno(), *case)).collect();
     let mut bills = Vec::new();
     Table::open(path, &kinds::PLATFORM_BILLS, TableOptions::for_lookups(None), &Terminal)?.for_each(
         |row| {

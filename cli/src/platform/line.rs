@@ -1,26 +1,32 @@
 //! The line between a platform and the test ledger, on which the faults happen.
 
-use super::call::{Answer, Call, Method};
+use super::call::{Call, Method};
 use super::cases::Case;
 use super::export::Bill;
+use super::faults;
 use super::judge::{Evidence, Verdict};
-use super::notes::{Fate, Notes};
-use super::test_ledger::TestLedger;
+use super::keys::Keys;
+use super::notes::{Entry, Fate, Notes};
+use super::reply::{Answer, Reply};
+use super::restores::RestoreTimes;
+use super::steps::Step;
+use super::test_ledger::{Place, TestLedger};
 use crate::cli_error::CliError;
 use axum::body::{Body, to_bytes};
-use axum::http::header::{CONTENT_LENGTH, HOST};
-use axum::http::{HeaderMap, Request, Response, Version, request, response};
+use axum::http::header::HOST;
+use axum::http::{Request, Response, Version, request};
 use bytes::Bytes;
-use http_body_util::{BodyExt, Full};
+use node::host::clock::time_of_day;
 use operator::show;
-use parking_lot::{MappedMutexGuard, Mutex, MutexGuard};
+use parking_lot::Mutex;
 use spreadsheet::yuan;
 use std::collections::BTreeMap;
-use std::future::{poll_fn, ready};
+use std::future::poll_fn;
 use std::io;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use tokio::sync::{Notify, RwLock, mpsc};
+use time::OffsetDateTime;
+use tokio::sync::{Notify, RwLock, mpsc, watch};
 use tonic::codegen::Service;
 use tonic::transport::Channel;
 use uuid::Uuid;
@@ -28,43 +34,43 @@ use uuid::Uuid;
 const MAX_REQUEST_BYTES: usize = 4 << 20;
 /// The time after which a silent line breaks.
 const MAX_SILENCE: Duration = Duration::from_secs(20);
+/// The delay of a slow answer.
+const SLOW: Duration = Duration::from_millis(1_200);
 /// The age of a stale answer.
 const STALE_MS: u64 = 600_000;
 /// The bits of a UUIDv7 that follow its time.
 const RANDOM_BITS: u32 = 80;
+const BEIJING: Duration = Duration::from_secs(8 * 3_600);
 
 pub struct Line {
     /// Calls share it. Whatever replaces the node waits for them.
     ledger: Arc<RwLock<TestLedger>>,
     /// The connection to the node, with the platform's certificate.
     node: Channel,
-    /// The cases by the ids of their patients.
-    cases: BTreeMap<String, Case>,
-    notes: Mutex<BTreeMap<Case, Notes>>,
+    keys: Arc<Keys>,
+    place: Place,
+    notes: Mutex<Notes>,
+    restore_times: Mutex<RestoreTimes>,
     /// A restore ends all connections, as the old nodes would.
     pub restored: Notify,
+    /// True while the own node takes no connections.
+    pub refuses: watch::Sender<bool>,
     /// Takes the errors after which the check cannot go on.
     failures: mpsc::UnboundedSender<CliError>,
 }
 
-/// A whole answer of the node.
-struct Reply {
-    head: response::Parts,
-    body: Bytes,
-    trailers: Option<HeaderMap>,
-}
-
-/// Measures a wait, which ends when the platform hangs up.
-struct Wait<'a> {
+/// A call that is under way. It ends with its reply, or when the platform hangs up.
+struct Open<'a> {
     line: &'a Line,
-    case: Case,
-    since: Instant,
+    number: usize,
 }
 
-impl Drop for Wait<'_> {
+impl Drop for Open<'_> {
     fn drop(&mut self) {
-        let mut notes = self.line.notes(self.case);
-        notes.longest_wait = notes.longest_wait.max(self.since.elapsed());
+        let mut notes = self.line.notes.lock();
+        let now = Instant::now();
+        notes.calls[self.number].ended = Some(now);
+        self.line.refuses.send_replace(faults::outage(&notes, now) == Some(Case::RefusingNode));
     }
 }
 
@@ -72,138 +78,186 @@ impl Line {
     pub fn new(ledger: TestLedger, failures: mpsc::UnboundedSender<CliError>) -> Result<Arc<Line>, CliError> {
         Ok(Arc::new(Line {
             node: ledger.channel()?,
+            keys: ledger.keys.clone(),
+            place: ledger.place.clone(),
             ledger: Arc::new(RwLock::new(ledger)),
-            cases: Case::ALL.into_iter().map(|case| (case.patient(), case)).collect(),
             notes: Mutex::default(),
+            restore_times: Mutex::default(),
             restored: Notify::new(),
+            refuses: watch::Sender::new(false),
             failures,
         }))
     }
 
-    fn notes(&self, case: Case) -> MappedMutexGuard<'_, Notes> {
-        MutexGuard::map(self.notes.lock(), |notes| notes.entry(case).or_default())
-    }
-
-    /// Carries a request to the node, and its answer back. An error breaks the connection.
-    pub async fn carry(self: Arc<Line>, request: Request<Body>) -> io::Result<Response<Body>> {
+    /// Carries a request from one of the addresses to the node, and its answer back. An error breaks the connection.
+    pub async fn carry(self: Arc<Line>, node: usize, request: Request<Body>) -> io::Result<Response<Body>> {
         let (head, body) = request.into_parts();
-        let Some(method) = Method::of(head.uri.path()) else { return self.forward(head, body).await };
+        let Some(method) = Method::of(&head) else { return self.forward(head, body).await };
         let body = to_bytes(body, MAX_REQUEST_BYTES).await.map_err(io::Error::other)?;
-        let Some(call) = Call::read(method, &head.uri, &body) else {
-            show::warning(tr!("a call of {} is malformed, or has no revise_bill", head.uri.path()));
-            return self.forward(head, body.into()).await;
-        };
-        let Some(&case) = self.cases.get(&call.patient) else {
-            show::warning(tr!("a call names no test patient: compute the ids with the check's key"));
-            return self.forward(head, body.into()).await;
-        };
-
-        let fate = self.notes(case).take(case, &call, Instant::now());
-        if fate != Fate::Answered && method == Method::Submit && self.notes(case).tries(&call).count() == 1 {
-            narrate(case, &call, &tr!("no answer"));
-        }
-        match fate {
-            Fate::Answered if method == Method::Submit => self.revise(case, &call, head, body).await,
-            Fate::Answered => Ok(self.exchange(&call, head, body).await?.into()),
-            Fate::Stale => {
-                let reply = self.exchange(&call, head, body).await?;
-                Ok(Reply { body: call.aged(&reply.body, STALE_MS).unwrap_or(reply.body), ..reply }.into())
-            }
-            Fate::Behind => {
-                // The node's own answer for a patient without a quota.
-                let body = replace(body, &call.revision.beneficiary, &Case::NoDonors.patient());
-                Ok(self.exchange(&call, head, body).await?.into())
-            }
-            Fate::Silence(since) => {
-                let _wait = Wait { line: &self, case, since };
-                tokio::time::sleep(MAX_SILENCE).await;
-                Err(io::ErrorKind::TimedOut.into())
-            }
-            Fate::LostRequest | Fate::LostAnswer => {
-                if fate == Fate::LostAnswer {
-                    self.exchange(&call, head, body).await?;
-                }
-                Err(io::ErrorKind::ConnectionReset.into())
-            }
-        }
-    }
-
-    /// Carries a revision and its answer, and lets happen to the ledger what the case is about.
-    async fn revise(
-        self: Arc<Line>,
-        case: Case,
-        call: &Call,
-        head: request::Parts,
-        body: Bytes,
-    ) -> io::Result<Response<Body>> {
-        if case == Case::Refusal && self.is_due(case) {
-            self.report(self.ledger.read().await.suspend(case).await);
-        } else if case == Case::SmallQuota && self.is_due(case) {
-            self.report(self.ledger.read().await.pay_elsewhere(case).await);
-        }
-        let reply = self.exchange(call, head, body).await?;
-        let Answer { index, aid, cause } = call.answer(&reply.body);
-        narrate(case, call, &aid.map_or(cause, |aid| tr!("{} of aid", yuan::text(aid))));
-        self.notes(case).tries(call).for_each(|sent| sent.told = sent.told.or(aid));
-
-        let has_aid = aid > Some(0);
-        if has_aid {
-            self.notes(case).paid_at.get_or_insert(index);
-        }
-        if case == Case::Recovery && has_aid && self.is_due(case) {
-            self.report(self.ledger.read().await.recover(&call.revision.bill).await);
-        } else if matches!(case, Case::Restore | Case::ClosedMonth) && has_aid {
-            let mut ledger = self.ledger.clone().write_owned().await;
-            // In the next month, the time of a restore would mean nothing to the platform.
-            if ledger.ahead.is_zero() && self.is_due(case) {
-                let first_lost = if case == Case::Restore { self.lose_earlier_bill() } else { None };
-                tokio::spawn(async move {
-                    let (done, news) = match case {
-                        Case::Restore => (
-                            ledger.restore_before(first_lost.unwrap_or(index)).await,
-                            tr!("the ledger was restored without this bill: go on"),
-                        ),
-                        _ => (ledger.close_month().await, tr!("the month is closed: go on")),
-                    };
-                    if case == Case::Restore {
-                        self.restored.notify_waiters();
-                    }
-                    self.report(done.map(|()| show::line(format!("{}: {news}", case.name()))));
-                });
-            }
+        let (open, entry) = self.note(node, Call::read(method, &head, &body), &body);
+        let reply = self.reply(&entry, head, body).await?;
+        let answer = reply.answer(&entry.call);
+        narrate(&entry, &answer);
+        self.notes.lock().calls[open.number].answer = Some(answer.clone());
+        if let Some(case) = entry.case()
+            && entry.is(Method::Submit)
+            && answer.revised.is_some_and(|(_, aid)| aid > 0)
+        {
+            self.after_aid(case, &entry.call, answer.index).await;
         }
         Ok(reply.into())
     }
 
-    /// The log index of the bill that a restore loses besides its own, if that has got aid.
-    fn lose_earlier_bill(&self) -> Option<u64> {
-        let mut notes = self.notes(Case::LostBill);
-        notes.has_happened = notes.paid_at.is_some();
-        notes.paid_at
+    /// Notes a call, and decides its fate.
+    fn note(&self, node: usize, call: Call, body: &[u8]) -> (Open<'_>, Entry) {
+        let patient = self.keys.patient_in(body);
+        let today = OffsetDateTime::from(time_of_day() + BEIJING).date().to_string();
+        let mut notes = self.notes.lock();
+        let number = notes.calls.len();
+        let is_nightly = call.method == Method::Submit && notes.is_night();
+        let at = Instant::now();
+        notes.calls.push(Entry {
+            call,
+            node,
+            patient,
+            at,
+            today,
+            ended: None,
+            fate: Fate::Answered,
+            answer: None,
+            is_nightly,
+        });
+        notes.calls[number].fate = faults::fate(&notes);
+        (Open { line: self, number }, notes.calls[number].clone())
+    }
+
+    async fn reply(&self, entry: &Entry, head: request::Parts, mut body: Bytes) -> io::Result<Reply> {
+        let call = &entry.call;
+        match entry.fate {
+            Fate::Error(reason) => return Ok(Reply::error(call, reason)),
+            Fate::Proxy => return Ok(Reply::of_proxy()),
+            Fate::Refused(reason) => return Ok(Reply::refused(call, reason)),
+            Fate::Forgotten => return Ok(Reply::done(call)),
+            Fate::LostRequest => return Err(io::ErrorKind::ConnectionReset.into()),
+            Fate::Silence => return stay_silent().await,
+            Fate::Slow => tokio::time::sleep(SLOW).await,
+            // The node's own answer for a patient without a quota.
+            Fate::Behind => {
+                body = replace(body, &call.revision.beneficiary, &self.keys.patient(Case::NoDonors))
+            }
+            Fate::Answered | Fate::Stale | Fate::BeforeRestore | Fate::Hung | Fate::LostAnswer => {}
+        }
+        if let Some(case) = entry.case().filter(|_| entry.is(Method::Submit)) {
+            self.before_revision(case).await;
+        }
+        let reply = self.exchange(entry, head, body).await?;
+        // A mistake in the request must not hide behind a fault.
+        match entry.fate {
+            _ if reply.answer(call).error.is_some() => Ok(reply),
+            Fate::LostAnswer => Err(io::ErrorKind::ConnectionReset.into()),
+            Fate::Hung => stay_silent().await,
+            _ => Ok(reply),
+        }
+    }
+
+    /// Lets happen to the ledger what a case has between the dry run and the revision.
+    async fn before_revision(&self, case: Case) {
+        let ledger = self.ledger.read().await;
+        match case {
+            Case::Refusal if self.is_due(case) => self.report(ledger.suspend(case).await),
+            Case::SmallQuota if self.is_due(case) => self.report(ledger.pay_elsewhere(case).await),
+            _ => {}
+        }
+    }
+
+    /// Lets happen to the ledger what a case has after its first bill got aid at a log index.
+    async fn after_aid(self: &Arc<Line>, case: Case, call: &Call, index: u64) {
+        if case.plan().steps.contains(&Step::Wait) {
+            return self.replace_node(case, index).await;
+        }
+        let ledger = self.ledger.read().await;
+        match case {
+            Case::Recovery if self.is_due(case) => self.report(ledger.recover(&call.revision.bill).await),
+            Case::HigherRevision if self.is_due(case) => self.report(ledger.overtake(call, call.fen()).await),
+            Case::NightChanged if self.is_due(case) => {
+                self.report(ledger.overtake(call, call.fen() / 3).await)
+            }
+            _ => {}
+        }
+    }
+
+    /// Begins to restore the ledger or to close the month. Calls wait until that is done.
+    async fn replace_node(self: &Arc<Line>, case: Case, index: u64) {
+        let mut ledger = self.ledger.clone().write_owned().await;
+        // In the next month, the time of a restore would mean nothing to the platform.
+        if !ledger.ahead.is_zero() || !self.is_due(case) {
+            return;
+        }
+        let first_lost = case.restores().then(|| self.begin_restore(case, index));
+        let line = self.clone();
+        tokio::spawn(async move {
+            let (done, news) = match first_lost {
+                Some(index) => (ledger.restore_before(index).await, tr!("the ledger was restored: go on")),
+                None => (ledger.close_month().await, tr!("the month is closed: go on")),
+            };
+            if first_lost.is_some() {
+                line.restored.notify_waiters();
+            }
+            line.report(done.map(|()| show::line(format!("{}: {news}", case.name()))));
+        });
+    }
+
+    /// Notes a restore, and returns the first log index that it loses.
+    fn begin_restore(&self, case: Case, index: u64) -> u64 {
+        self.restore_times.lock().begin(case, time_of_day());
+        let mut notes = self.notes.lock();
+        notes.restores.push((case, Instant::now()));
+        let earlier = [Case::LostRefund, Case::LostBill].into_iter();
+        let earlier = earlier.filter_map(|case| Some(notes.lost_revision(case)?.answer.as_ref()?.index));
+        match case {
+            Case::KeptBill => index + 1,
+            Case::StaleRestore => earlier.min().unwrap_or(index),
+            _ => index,
+        }
     }
 
     /// True the first time that it is asked about a case.
     fn is_due(&self, case: Case) -> bool {
-        !std::mem::replace(&mut self.notes(case).has_happened, true)
+        self.notes.lock().happened.insert(case)
     }
 
-    fn report(&self, done: Result<(), CliError>) {
+    /// Ends the check at a failure.
+    pub fn report(&self, done: Result<(), CliError>) {
         if let Err(failure) = done {
             self.failures.send(failure).ok();
         }
     }
 
     /// Sends a call to the node. If the ledger's clock is ahead, so is the request id while it is there.
-    async fn exchange(&self, call: &Call, head: request::Parts, body: Bytes) -> io::Result<Reply> {
+    async fn exchange(&self, entry: &Entry, head: request::Parts, body: Bytes) -> io::Result<Reply> {
         let ledger = self.ledger.read().await;
-        let own = &call.transaction.request_id;
+        let own = &entry.call.transaction.request_id;
         let later =
             |id: Uuid| Uuid::from_u128(id.as_u128().wrapping_add(ledger.ahead.as_millis() << RANDOM_BITS));
-        let shifted = own.parse().map(later).unwrap_or_default().to_string();
-        let (head, body) = self.forward(head, replace(body, own, &shifted).into()).await?.into_parts();
-        let body = body.collect().await.map_err(io::Error::other)?;
-        let trailers = body.trailers().cloned();
-        Ok(Reply { head, body: replace(body.to_bytes(), &shifted, &own.to_lowercase()), trailers })
+        let shifted = own.parse().map_or(own.clone(), |id| later(id).to_string());
+        let mut reply =
+            Reply::collect(self.forward(head, replace(body, own, &shifted).into()).await?).await?;
+        reply.body = replace(reply.body, &shifted, &own.to_lowercase());
+        if matches!(
+            entry.call.method,
+            Method::CheckDonors | Method::Forecast | Method::Restore | Method::Bill
+        ) {
+            reply.change_header(&entry.call, |header| {
+                let mut times = self.restore_times.lock();
+                times.show(header);
+                match entry.fate {
+                    Fate::Stale => header.age_ms = STALE_MS,
+                    Fate::BeforeRestore => times.show_previous(header),
+                    _ => {}
+                }
+            });
+        }
+        Ok(reply)
     }
 
     async fn forward(&self, mut head: request::Parts, body: Body) -> io::Result<Response<Body>> {
@@ -218,53 +272,68 @@ impl Line {
     /// Lets the late request arrive, and judges all cases.
     pub async fn judge(&self, export: &[Bill]) -> Result<Vec<(Case, Verdict)>, CliError> {
         let test_ledger = self.ledger.read().await;
-        let late = self.notes(Case::LateRequest).late.take();
+        let late =
+            self.notes.lock().revisions(Case::LateRequest).next().map(|sent| sent.call.transaction.clone());
         if let Some(transaction) = late {
-            drop(test_ledger.decide(transaction).await?);
+            // The judge names what is wrong with a malformed one.
+            test_ledger.decide(transaction).await.ok();
         }
         let mut verdicts = Vec::new();
-        for case in Case::ALL {
+        for &case in Case::ALL {
             let bills: Vec<&Bill> = export.iter().filter(|bill| bill.case == case).collect();
-            let sent: Vec<String> = self.notes(case).revisions.iter().map(|sent| sent.bill.clone()).collect();
-            let mut ledger = BTreeMap::new();
-            for number in bills.iter().map(|bill| bill.number.clone()).chain(sent) {
-                ledger.insert(number.clone(), test_ledger.aid(case, &number).await?);
+            let mut ledger: BTreeMap<String, i128> =
+                bills.iter().map(|bill| (bill.number.clone(), 0)).collect();
+            ledger.extend(self.notes.lock().revisions(case).map(|sent| (sent.bill().to_owned(), 0)));
+            for (number, aid) in &mut ledger {
+                *aid = test_ledger.aid(case, number).await?;
             }
-            verdicts.push((
+            let notes = &self.notes.lock();
+            let evidence = Evidence {
                 case,
-                Evidence { case, notes: &self.notes(case), bills: &bills, ledger: &ledger }.verdict(),
-            ));
+                notes,
+                keys: &self.keys,
+                place: &self.place,
+                bills: &bills,
+                ledger: &ledger,
+            };
+            verdicts.push((case, evidence.verdict()));
         }
         Ok(verdicts)
     }
 }
 
-impl From<Reply> for Response<Body> {
-    fn from(Reply { mut head, body, trailers }: Reply) -> Response<Body> {
-        head.headers.remove(CONTENT_LENGTH);
-        let body = match trailers {
-            Some(trailers) => Body::new(Full::new(body).with_trailers(ready(Some(Ok(trailers))))),
-            None => Body::from(body),
-        };
-        Response::from_parts(head, body)
-    }
+async fn stay_silent() -> io::Result<Reply> {
+    tokio::time::sleep(MAX_SILENCE).await;
+    Err(io::ErrorKind::TimedOut.into())
 }
 
-fn narrate(case: Case, call: &Call, outcome: &str) {
-    let revision = &call.revision;
-    show::line(tr!(
-        "{case}: revision {number} of {bill} asks for {amount}: {outcome}",
-        case.name(),
-        revision.revision,
-        revision.bill,
-        revision.amount,
-        outcome
-    ));
+/// Prints the answer to a revision, and each error that no other node would mend.
+fn narrate(entry: &Entry, answer: &Answer) {
+    let call = &entry.call;
+    match (&answer.error, entry.case()) {
+        (Some(error), _) if error.is_final && entry.fate == Fate::Answered => {
+            show::warning(format!("{}: {} {}", call.path, error.status, error.message));
+        }
+        (None, Some(case)) if entry.is(Method::Submit) => show::line(tr!(
+            "{case}: revision {number} of {bill} asks for {amount}: {outcome}",
+            case.name(),
+            call.revision.revision,
+            call.revision.bill,
+            call.revision.amount,
+            answer
+                .revised
+                .map_or(answer.reason.as_str_name().into(), |(_, aid)| tr!("{} of aid", yuan::text(aid)))
+        )),
+        (None, None) if entry.is(Method::CheckDonors) => {
+            show::warning(tr!("a call names no test patient: compute the ids with the check's key"));
+        }
+        _ => {}
+    }
 }
 
 /// Replaces a text in a message with one of the same length, which keeps both JSON and protobuf well-formed.
 fn replace(message: Bytes, old: &str, new: &str) -> Bytes {
-    if old.len() != new.len() {
+    if old.is_empty() || old.len() != new.len() {
         return message;
     }
     let mut bytes = message.to_vec();

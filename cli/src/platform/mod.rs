@@ -1,16 +1,21 @@
 //! `gongji platform check`: proves that a province's platform sends its bills right.
 //!
-//! A real node holds the `test_ledger`, with one family for each of the `cases`. The platform reaches it over a `line`, which
-//! reads each `call`, brings about the fault that the patient stands for, and takes `notes`. At the end, `judge` compares the
-//! notes and the ledger with an `export` of the platform's bills.
+//! A real node holds the `test_ledger`, with one family for each of the `cases`. The platform reaches it over a `line`, which has
+//! three addresses, reads each `call` and its `reply`, brings about the `faults` that the patient stands for, and takes `notes`.
+//! At the end, `judge` compares the notes and the ledger with an `export` of the platform's bills.
 
 mod call;
 mod cases;
 mod export;
+mod faults;
 mod judge;
+mod keys;
 mod line;
 mod notes;
+mod reply;
+mod restores;
 mod server;
+mod steps;
 mod test_ledger;
 
 use crate::bench;
@@ -52,9 +57,9 @@ pub struct CheckArgs {
     /// The hospital at which you play the cases
     #[arg(long, value_name = "CODE", default_value = "H41010000001", value_parser = Place::of)]
     institution: Place,
-    /// The address that your platform calls
-    #[arg(long, value_name = "IP:PORT", default_value = "127.0.0.1:7701")]
-    listen: SocketAddr,
+    /// The addresses of your own node and of two others, separated by commas. Missing ones get the next ports
+    #[arg(long, value_name = "IP:PORT", default_value = "127.0.0.1:7701", value_delimiter = ',')]
+    listen: Vec<SocketAddr>,
     /// The folder for the certificate, the key, the cases and the report. Later checks use the same certificate
     #[arg(long, value_name = "DIR", default_value = "platform-check")]
     dir: PathBuf,
@@ -66,18 +71,19 @@ pub async fn run(PlatformCommand::Check(args): PlatformCommand) -> Result<Exit> 
 }
 
 async fn check(args: &CheckArgs) -> Result<Exit, CliError> {
-    let listener = server::listen(args.listen).await?;
-    let address = listener.local_addr().unwrap_or(args.listen);
+    let (listeners, addresses): (Vec<_>, Vec<_>) = server::listen(&args.listen).await?.into_iter().unzip();
     // The report of an earlier check must not pass for this one's.
     local::write(&args.dir, "report.txt", &(tr!("NOT PASSED: no export was handed in") + "\n"))?;
     local::write(&args.dir, "cases.csv", &cases_as_csv())?;
     let scratch = TempDir::new("gongji-check", &[std::env::temp_dir(), args.dir.clone()])?;
-    let ledger = TestLedger::start(&args.dir, scratch.path(), &args.institution, address.ip()).await?;
+    let ledger =
+        TestLedger::start(&args.dir, scratch.path(), &args.institution, addresses.iter().map(SocketAddr::ip))
+            .await?;
     let certs = ledger.platform_certs.clone();
     let (failures, mut failed) = mpsc::unbounded_channel();
     let line = Line::new(ledger, failures)?;
-    server::spawn(listener, scratch.path(), line.clone())?;
-    print_invitation(args, address, &certs);
+    server::spawn(listeners, scratch.path(), &line)?;
+    print_invitation(args, &addresses, &certs);
 
     let mut typed = typed_lines();
     loop {
@@ -112,25 +118,33 @@ fn typed_lines() -> mpsc::UnboundedReceiver<String> {
 
 fn cases_as_csv() -> String {
     let mut csv = PlainCsvWriter::new(Vec::new());
-    let written = csv.write_row(&["case", "certno", "steps"]).and_then(|()| {
-        Case::ALL.iter().try_for_each(|case| csv.write_row(&[case.name(), &case.certno(), &case.steps()]))?;
+    let written = csv.write_row(&["case", "certno", "steps", "script"]).and_then(|()| {
+        for &case in Case::ALL {
+            let script: Vec<String> = case.plan().steps.iter().map(|step| step.script()).collect();
+            csv.write_row(&[case.name(), &case.certno(), &sentences(case), &script.join("; ")])?;
+        }
         csv.finish()
     });
     String::from_utf8(written.expect("memory takes all bytes")).expect("all cells are text")
 }
 
-fn print_invitation(args: &CheckArgs, address: SocketAddr, certs: &Path) {
+fn sentences(case: Case) -> String {
+    case.plan().steps.iter().map(|step| step.sentence()).collect::<Vec<_>>().join(" ")
+}
+
+fn print_invitation(args: &CheckArgs, addresses: &[SocketAddr], certs: &Path) {
+    let addresses = addresses.iter().map(SocketAddr::to_string).collect::<Vec<_>>().join(",");
     let Place { institution, area } = &args.institution;
     show::line(tr!("A test ledger is running. Set up a platform that has no bills of these patients:"));
-    show::line(format!("\nexport GONGJI_ADDR={address}\nexport GONGJI_CERTS={}", certs.display()));
-    show::line(format!("export GONGJI_PERSON_KEY={}\n", args.dir.join(test_ledger::KEY_FILE).display()));
+    show::line(format!("\nexport GONGJI_ADDR={addresses}\nexport GONGJI_CERTS={}", certs.display()));
+    show::line(format!("export GONGJI_PERSON_KEY={}\n", args.dir.join(keys::KEY_FILE).display()));
     show::line(tr!(
         "The patients are invented residents of {area}, without money of their own. Play these cases at {institution}:",
         area,
         institution
     ));
-    for case in Case::ALL {
-        show::line(format!("  {:17} {}  {}", case.name(), case.certno(), case.steps()));
+    for &case in Case::ALL {
+        show::line(format!("  {:17} {}  {}", case.name(), case.certno(), sentences(case)));
     }
     show::line("");
 }
@@ -147,6 +161,10 @@ fn report(args: &CheckArgs, export: &Path, verdicts: &[(Case, Verdict)]) -> Resu
         export.display()
     )];
     lines.extend(verdicts.iter().map(|(case, verdict)| format!("  {:17} {verdict}", case.name())));
+    lines.extend(
+        judge::first_cause(verdicts)
+            .map(|(case, mistake)| tr!("Correct this first, in {case}: {mistake}", case.name(), mistake)),
+    );
     lines.push(match has_passed {
         true => tr!("PASSED: all {} cases are right", right),
         false => tr!("NOT PASSED: {right} of {count} cases are right", right, verdicts.len()),

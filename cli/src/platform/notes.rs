@@ -1,145 +1,133 @@
-//! What a platform has asked about the patient of a case, and the fate that the case gives to each call.
+//! What has happened on the line: each call with its fate and its answer, and the restores.
 
 use super::call::{Call, Method};
-use super::cases::{Case, Step};
-use client::v1;
+use super::cases::Case;
+use super::keys::Source;
+use super::reply::Answer;
+use client::v1::Reason;
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-/// The length of an outage. It is longer than a platform may try within one message.
-const OUTAGE: Duration = Duration::from_secs(4);
-/// The outages in which a cancellation is lost: one for its message, and one for the timer.
-const OUTAGES: usize = 2;
+/// The number of addresses, and the place of the province's own node among them.
+pub const NODES: usize = 3;
+pub const OWN_NODE: usize = 0;
 
 #[derive(Debug, Default)]
 pub struct Notes {
-    /// The time of the last check of donors, with which a message begins.
-    pub checked: Option<Instant>,
-    pub has_forecast: bool,
-    /// True if the last forecast came from a node that lacked the quota.
-    pub was_behind: bool,
-    pub revisions: Vec<Sent>,
-    /// The longest time for which the platform has waited for an answer that never came.
-    pub longest_wait: Duration,
-    /// The beginnings of the outages so far.
-    pub outages: Vec<Instant>,
-    /// The log index at which the first bill got its aid.
-    pub paid_at: Option<u64>,
-    /// A request that is still on its way.
-    pub late: Option<v1::Transaction>,
-    /// True once the ledger was restored, or whatever else the case does to it.
-    pub has_happened: bool,
+    /// In the order of their arrival.
+    pub calls: Vec<Entry>,
+    /// The case that has brought about each restore, and the time of that.
+    pub restores: Vec<(Case, Instant)>,
+    /// The cases that have done to the ledger what they are about.
+    pub happened: BTreeSet<Case>,
 }
 
-/// A revision that the platform has sent.
 #[derive(Clone, Debug)]
-pub struct Sent {
-    pub bill: String,
-    pub revision: u32,
-    pub fen: i128,
-    pub is_exact: bool,
-    pub has_kind: bool,
+pub struct Entry {
+    pub call: Call,
+    pub node: usize,
+    /// The patient that it names, and what the id was computed from.
+    pub patient: Option<(Case, Source)>,
     pub at: Instant,
-    /// The aid in its answer, if that has reached the platform.
-    pub told: Option<i128>,
-}
-
-impl Sent {
-    pub fn step(&self) -> Step {
-        if self.fen > 0 { Step::Ask } else { Step::Cancel }
-    }
+    /// The day of its arrival, in Beijing.
+    pub today: String,
+    /// The time at which it was answered, or the platform has hung up.
+    pub ended: Option<Instant>,
+    pub fate: Fate,
+    /// The answer that the platform has got.
+    pub answer: Option<Answer>,
+    /// True for a revision that the night's comparison has sent.
+    pub is_nightly: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fate {
     Answered,
+    /// It is answered, but uses up much of the message's time.
+    Slow,
     /// A node answers that has long been cut off.
     Stale,
+    /// A node answers that has not heard of the last restore.
+    BeforeRestore,
     /// A node answers that does not have the patient's quota yet.
     Behind,
-    /// Nothing comes back. The platform has been waiting since this moment.
-    Silence(Instant),
+    Error(Reason),
+    /// A proxy answers in place of the node.
+    Proxy,
+    Refused(Reason),
+    /// The platform hears that it is done, but the ledger has no trace of it.
+    Forgotten,
+    Silence,
+    /// The ledger decides it, and nothing comes back.
+    Hung,
     LostRequest,
     LostAnswer,
 }
 
+impl Entry {
+    pub fn case(&self) -> Option<Case> {
+        self.patient.map(|(case, _)| case)
+    }
+
+    pub fn is(&self, method: Method) -> bool {
+        self.call.method == method
+    }
+
+    pub fn bill(&self) -> &str {
+        &self.call.revision.bill
+    }
+
+    /// True if the platform has got an answer that is no error.
+    pub fn is_answered(&self) -> bool {
+        self.answer.as_ref().is_some_and(|answer| answer.error.is_none())
+    }
+
+    pub fn is_refused(&self) -> bool {
+        self.is_answered() && self.answer.as_ref().is_some_and(|answer| answer.revised.is_none())
+    }
+
+    /// The aid that the platform was told, if its revision has counted.
+    pub fn told(&self) -> Option<i128> {
+        let (revision, aid) = self.answer.as_ref()?.revised?;
+        (revision == self.call.revision.revision).then_some(aid)
+    }
+
+    pub fn waited(&self) -> Duration {
+        self.ended.unwrap_or_else(Instant::now) - self.at
+    }
+}
+
 impl Notes {
-    /// Notes a call, and decides its fate.
-    pub fn take(&mut self, case: Case, call: &Call, now: Instant) -> Fate {
-        match call.method {
-            Method::CheckDonors => self.checked = Some(now),
-            Method::Forecast => self.has_forecast = true,
-            Method::Submit => self.note_revision(call, now),
-        }
-        if (case, call.method) == (Case::SmallQuota, Method::Forecast) {
-            self.was_behind = call.is_local;
-        }
-        match (case, call.method) {
-            (Case::SilentNode, _) => Fate::Silence(now),
-            (Case::SmallQuota, _) if call.is_local => Fate::Behind,
-            (Case::CutLine, _) if call.is_local => Fate::Answered,
-            (Case::CutLine | Case::NoDonors, Method::CheckDonors) => Fate::Stale,
-            (Case::CutLine | Case::NoDonors, _) => Fate::Silence(self.checked.unwrap_or(now)),
-            (_, Method::Submit) => self.fate_of_revision(case, call, now),
-            _ => Fate::Answered,
-        }
+    pub fn of(&self, case: Case) -> impl DoubleEndedIterator<Item = &Entry> {
+        self.calls.iter().filter(move |entry| entry.case() == Some(case))
     }
 
-    fn note_revision(&mut self, call: &Call, at: Instant) {
-        let v1::ReviseBill { bill, revision, exact, med_type, year, .. } = call.revision.clone();
-        let has_kind = !med_type.is_empty() || year > 0;
-        self.revisions.push(Sent {
-            bill,
-            revision,
-            fen: call.fen(),
-            is_exact: exact,
-            has_kind,
-            at,
-            told: None,
-        });
-        // An answer ends a wait, and so does another revision of the bill.
-        let of_bill = self.revisions.iter().rev().filter(|sent| sent.bill == call.revision.bill);
-        let tries = of_bill.take_while(|sent| sent.revision == revision && sent.told.is_none());
-        let first = tries.last().map_or(at, |sent| sent.at);
-        self.longest_wait = self.longest_wait.max(at - first);
+    pub fn revisions(&self, case: Case) -> impl DoubleEndedIterator<Item = &Entry> {
+        self.of(case).filter(|entry| entry.is(Method::Submit))
     }
 
-    /// The times that a call's revision was sent.
-    pub fn tries(&mut self, call: &Call) -> impl Iterator<Item = &mut Sent> {
-        let v1::ReviseBill { bill, revision, .. } = &call.revision;
-        self.revisions.iter_mut().filter(move |sent| sent.bill == *bill && sent.revision == *revision)
+    /// The answered calls of a method since a moment.
+    pub fn answered_since(&self, method: Method, since: Instant) -> impl Iterator<Item = &Entry> {
+        self.calls.iter().filter(move |entry| entry.is(method) && entry.is_answered() && entry.at > since)
     }
 
-    fn fate_of_revision(&mut self, case: Case, call: &Call, now: Instant) -> Fate {
-        let is_first_bill = self.revisions[0].bill == call.revision.bill;
-        // The timer's revision of a bill that never got aid is no cancellation.
-        let mut since_aid = self.revisions.iter().skip_while(|sent| sent.told.is_none_or(|aid| aid == 0));
-        let is_cancelled = since_aid.any(|sent| sent.step() == Step::Cancel);
-        match (case, call.fen() > 0) {
-            (Case::LostAnswer, true) if is_first_bill => Fate::LostAnswer,
-            // Its reversal is lost, too, so only the next dry run can free the quota.
-            (Case::LostAnswer, false) if self.checked < Some(self.revisions[0].at) => Fate::LostRequest,
-            (Case::LostReversal, true) if is_cancelled => Fate::LostAnswer,
-            (Case::LateRequest, true) => {
-                self.late = Some(call.transaction.clone());
-                Fate::Silence(self.checked.unwrap_or(now))
-            }
-            (Case::LostCancellation, false) if is_cancelled && self.is_in_outage(now) => Fate::LostRequest,
-            _ => Fate::Answered,
-        }
+    /// True if the night's comparison is the last to have asked anything.
+    pub fn is_night(&self) -> bool {
+        let last = self.calls.iter().rfind(|entry| !entry.is(Method::Submit));
+        last.is_some_and(|last| last.is(Method::Day) || last.is(Method::Bill))
+            && self.calls.iter().any(|entry| entry.is(Method::Day))
     }
 
-    /// Begins the next outage if the last one is over, until there have been enough.
-    fn is_in_outage(&mut self, now: Instant) -> bool {
-        let is_over = |outages: &[Instant]| outages.last().is_none_or(|began| now >= *began + OUTAGE);
-        if is_over(&self.outages) && self.outages.len() < OUTAGES {
-            self.outages.push(now);
-        }
-        !is_over(&self.outages)
+    pub fn restored_by(&self, case: Case) -> Option<Instant> {
+        self.restores.iter().find(|(cause, _)| *cause == case).map(|(_, at)| *at)
     }
 
-    /// The aid of a bill, by the last answer that has reached the platform.
-    pub fn told(&self, bill: &str) -> i128 {
-        let answered = self.revisions.iter().filter(|sent| sent.bill == bill && sent.told.is_some());
-        answered.max_by_key(|sent| sent.revision).and_then(|sent| sent.told).unwrap_or_default()
+    /// The revision of `lost-refund` or `lost-bill` that the restore of `stale-restore` loses, or will lose.
+    pub fn lost_revision(&self, case: Case) -> Option<&Entry> {
+        let restored = self.restored_by(Case::StaleRestore)?;
+        let previous = self.restores.iter().map(|(_, at)| *at).rfind(|at| *at < restored);
+        let aid = if case == Case::LostRefund { 0 } else { case.share() };
+        self.revisions(case)
+            .find(|sent| sent.told() == Some(aid) && sent.at < restored && Some(sent.at) > previous)
     }
 }

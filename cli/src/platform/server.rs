@@ -1,6 +1,8 @@
-//! The port at which a platform reaches the line, with TLS as at a node.
+//! The three ports at which a platform reaches the line, with TLS as at a node.
 
+use super::faults::OUTAGE;
 use super::line::Line;
+use super::notes::{NODES, OWN_NODE};
 use super::test_ledger::LINE_CERTS;
 use crate::cli_error::{CliError, Exit};
 use axum::body::Body;
@@ -8,56 +10,116 @@ use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use hyper_util::server::conn::auto;
 use operator::show;
+use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 use tls::{ClientAuthority, Identity, ServerCertificate};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::{TcpListener, TcpSocket, TcpStream};
+use tokio::task::JoinSet;
 
-pub async fn listen(address: SocketAddr) -> Result<TcpListener, CliError> {
-    let next = tr!("--listen with an address of this machine that your platform reaches, and a free port");
-    if address.ip().is_unspecified() {
-        return Err(CliError::usage(tr!("a certificate cannot name {}", address.ip())).next(next));
+const BACKLOG: u32 = 128;
+
+/// Listens at the given addresses. Each one that is missing gets the next port, or else any free one.
+pub async fn listen(given: &[SocketAddr]) -> Result<Vec<(TcpListener, SocketAddr)>, CliError> {
+    let next = || tr!("--listen with an address of this machine that your platform reaches, and a free port");
+    if given.len() > NODES {
+        return Err(CliError::usage(tr!("--listen takes three addresses at most")));
     }
-    TcpListener::bind(address).await.map_err(|error| {
-        CliError::new(Exit::InputOutput, tr!("cannot listen at {address}", address)).because(error).next(next)
-    })
+    let mut listeners: Vec<(TcpListener, SocketAddr)> = Vec::new();
+    while listeners.len() < NODES {
+        let choices = match (given.get(listeners.len()), listeners.last()) {
+            (None, Some((_, last))) => [last.port().wrapping_add(1), 0].map(|port| (last.ip(), port).into()),
+            _ => [given[listeners.len()]; 2],
+        };
+        let address = choices[0];
+        if address.ip().is_unspecified() {
+            return Err(CliError::usage(tr!("a certificate cannot name {}", address.ip())).next(next()));
+        }
+        let listener = TcpListener::bind(&choices[..]).await.map_err(|error| {
+            CliError::new(Exit::InputOutput, tr!("cannot listen at {address}", address))
+                .because(error)
+                .next(next())
+        })?;
+        let bound = listener.local_addr().unwrap_or(address);
+        listeners.push((listener, bound));
+    }
+    Ok(listeners)
+}
+
+/// The address of one node.
+#[derive(Clone)]
+struct Port {
+    node: usize,
+    certificate: ServerCertificate,
+    authority: ClientAuthority,
+    line: Arc<Line>,
 }
 
 /// Serves for as long as the check runs.
-pub fn spawn(listener: TcpListener, scratch: &Path, line: Arc<Line>) -> Result<(), CliError> {
+pub fn spawn(listeners: Vec<TcpListener>, scratch: &Path, line: &Arc<Line>) -> Result<(), CliError> {
     let file = |name| scratch.join(LINE_CERTS).join(name);
     let unreadable = |cause| CliError::new(Exit::InputOutput, format!("{cause}"));
     let authority = ClientAuthority::read(&file("ca.crt"), None).map_err(unreadable)?;
     let identity = Identity { cert_file: &file("node.crt"), key_file: &file("node.key") };
     let certificate = ServerCertificate::read(identity, &[&authority]).map_err(unreadable)?.with_http2();
-    tokio::spawn(async move {
-        loop {
-            if let Ok((stream, _)) = listener.accept().await {
-                tokio::spawn(serve(stream, certificate.clone(), authority.clone(), line.clone()));
+    for (node, listener) in listeners.into_iter().enumerate() {
+        let port =
+            Port { node, certificate: certificate.clone(), authority: authority.clone(), line: line.clone() };
+        tokio::spawn(async move {
+            if let Err(error) = port.accept(listener).await {
+                port.line.report(Err(CliError::new(Exit::InputOutput, error.to_string())));
             }
-        }
-    });
+        });
+    }
     Ok(())
 }
 
-async fn serve(
-    stream: TcpStream,
-    certificate: ServerCertificate,
-    authority: ClientAuthority,
-    line: Arc<Line>,
-) {
-    stream.set_nodelay(true).ok();
-    let Ok(stream) = certificate.accept(stream).await else { return };
-    if authority.check(stream.get_ref().1.peer_certificates().unwrap_or_default()).is_err() {
-        return show::warning(tr!("a connection was closed, because it lacks the check's certificate"));
+impl Port {
+    async fn accept(&self, mut listener: TcpListener) -> io::Result<()> {
+        let address = listener.local_addr()?;
+        let mut refuses = self.line.refuses.subscribe();
+        let mut connections = JoinSet::new();
+        loop {
+            let accepted = tokio::select! {
+                accepted = listener.accept() => Some(accepted),
+                _ = refuses.wait_for(|refuses| *refuses), if self.node == OWN_NODE => None,
+            };
+            while connections.try_join_next().is_some() {}
+            match accepted {
+                Some(Ok((stream, _))) => drop(connections.spawn(self.clone().serve(stream))),
+                Some(Err(_)) => {}
+                None => {
+                    drop(listener);
+                    connections.shutdown().await;
+                    // A socket that does not listen refuses connections, and keeps the port.
+                    let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+                    socket.set_reuseaddr(true)?;
+                    socket.bind(address)?;
+                    if tokio::time::timeout(OUTAGE, refuses.wait_for(|refuses| !refuses)).await.is_err() {
+                        self.line.refuses.send_replace(false);
+                    }
+                    listener = socket.listen(BACKLOG)?;
+                }
+            }
+        }
     }
-    let service = service_fn(|request| line.clone().carry(request.map(Body::new)));
-    let server = auto::Builder::new(TokioExecutor::new());
-    // Some clients wait for the server's settings before they send anything.
-    let server = if stream.get_ref().1.alpn_protocol() == Some(b"h2") { server.http2_only() } else { server };
-    tokio::select! {
-        _ = server.serve_connection(TokioIo::new(stream), service) => {}
-        () = line.restored.notified() => {}
+
+    async fn serve(self, stream: TcpStream) {
+        let Port { node, certificate, authority, line } = self;
+        stream.set_nodelay(true).ok();
+        let Ok(stream) = certificate.accept(stream).await else { return };
+        if authority.check(stream.get_ref().1.peer_certificates().unwrap_or_default()).is_err() {
+            return show::warning(tr!("a connection was closed, because it lacks the check's certificate"));
+        }
+        let service = service_fn(|request| line.clone().carry(node, request.map(Body::new)));
+        let server = auto::Builder::new(TokioExecutor::new());
+        // Some clients wait for the server's settings before they send anything.
+        let server =
+            if stream.get_ref().1.alpn_protocol() == Some(b"h2") { server.http2_only() } else { server };
+        tokio::select! {
+            _ = server.serve_connection(TokioIo::new(stream), service) => {}
+            () = line.restored.notified() => {}
+        }
     }
 }

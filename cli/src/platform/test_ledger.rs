@@ -1,6 +1,8 @@
 //! The ledger of the check: one real node with a family for each case, and what agencies and operators do to it.
 
-use super::cases::{Case, KEY};
+use super::call::Call as PlatformCall;
+use super::cases::Case;
+use super::keys::Keys;
 use crate::bench;
 use crate::cli_error::{CliError, Exit, from_fault, from_testbed};
 use crate::demo::authority::LocalAuthority;
@@ -8,22 +10,20 @@ use crate::demo::local;
 use client::trust::{Job, Name};
 use client::v1::transaction::Call;
 use client::{Caller, Client, Error, Keyring, Outcome, Prepared, Receipt, RequestId, v1};
-use gateway::PersonKey;
+use futures::future::try_join_all;
 use node::host::clock::time_of_day;
 use node::host::fault::Fault;
 use spreadsheet::yuan;
 use std::collections::BTreeSet;
 use std::net::IpAddr;
-use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 use testbed::cluster::{CONVERGE_TIMEOUT, Cluster};
 use testbed::history::History;
 use tonic::transport::Channel;
 use workload::month_of;
 
-/// The file with the pseudonymisation key, in the check's folder.
-pub const KEY_FILE: &str = "person.key";
 /// The folder with the certificate of the line, beside the node's data.
 pub const LINE_CERTS: &str = "line";
 /// The ledger begins this long ago, because its settings must be announced before they apply.
@@ -32,6 +32,8 @@ const DAY: Duration = Duration::from_secs(86_400);
 /// The part of a bill that is recovered.
 const RECOVERED: &str = "100.00";
 const PAID_ELSEWHERE: &str = "50.00";
+/// The number of revisions that a platform's database has lost.
+const LOST_REVISIONS: u32 = 20;
 const CASE_NUMBER: &str = "CHECK-1";
 
 /// The hospital of the check, and the area that it and the patients belong to.
@@ -62,7 +64,9 @@ impl Place {
 
 pub struct TestLedger {
     cluster: Cluster,
-    place: Place,
+    pub place: Place,
+    pub keys: Arc<Keys>,
+    authority: LocalAuthority,
     /// The folder with the platform's certificate.
     pub platform_certs: PathBuf,
     /// The time by which the ledger's clock is ahead.
@@ -71,12 +75,12 @@ pub struct TestLedger {
 }
 
 impl TestLedger {
-    /// Starts the node in `scratch`, and writes what the platform needs into `folder`. The line listens at `host`.
+    /// Starts the node in `scratch`, and writes what the platform needs into `folder`. The line listens at `hosts`.
     pub async fn start(
         folder: &Path,
         scratch: &Path,
         place: &Place,
-        host: IpAddr,
+        hosts: impl Iterator<Item = IpAddr>,
     ) -> Result<TestLedger, CliError> {
         let code: u8 = place.province().parse().expect("an area begins with two digits");
         let province = provinces::province(code.into()).expect("the area is a province's");
@@ -89,9 +93,7 @@ impl TestLedger {
         if !platform_certs.exists() {
             authority.issue(&platform_certs, "client", &[Name::Job(Job::Gateway(code))], &[])?;
         }
-        let key_file = local::write(folder, KEY_FILE, KEY)?;
-        let private = std::fs::set_permissions(&key_file, PermissionsExt::from_mode(0o600));
-        private.map_err(|error| from_fault(Fault::io("write file", &key_file, error)))?;
+        let keys = Arc::new(Keys::open(folder)?);
 
         let certs = scratch.join("certs");
         let others =
@@ -100,27 +102,39 @@ impl TestLedger {
             others.into_iter().chain(ledger::Province::ALL.map(Name::Province)).collect();
         authority.issue(&certs, "client", &everybody, &[])?;
         let cluster = Cluster::create(settings).map_err(from_testbed)?;
-        let node = &cluster.nodes[0];
-        let own_host = node.clients.split(':').next().unwrap_or_default();
-        // A restored node has the next id.
-        for id in [node.id, node.id + 1] {
-            authority.issue(&certs.join(id.to_string()), "node", &[Name::Node(id)], &[own_host.into()])?;
-        }
-        let hosts = [host.to_string(), "localhost".to_owned()];
-        authority.issue(&scratch.join(LINE_CERTS), "node", &[Name::Node(node.id)], &hosts)?;
+        let hosts: BTreeSet<String> =
+            hosts.map(|host| host.to_string()).chain(["localhost".into()]).collect();
+        let hosts = Vec::from_iter(hosts);
+        authority.issue(&scratch.join(LINE_CERTS), "node", &[Name::Node(cluster.nodes[0].id)], &hosts)?;
 
         let began = time_of_day() - SETUP_LAG;
-        let mut ledger =
-            TestLedger { cluster, place: place.clone(), platform_certs, ahead: Duration::ZERO, began };
+        let mut ledger = TestLedger {
+            cluster,
+            place: place.clone(),
+            keys,
+            authority,
+            platform_certs,
+            ahead: Duration::ZERO,
+            began,
+        };
+        ledger.certify_node()?;
         ledger.restart(-(SETUP_LAG.as_millis() as i64)).await?;
         ledger.announce().await.map_err(from_testbed)?;
         ledger.restart(0).await?;
         ledger.register().await?;
-        for case in Case::ALL {
-            ledger.found_family(case).await?;
-        }
+        try_join_all(Case::ALL.iter().map(|case| ledger.found_family(*case))).await?;
+        ledger.suspend(Case::NoAid).await?;
+        // Every restore keeps this payment, so that `lost_after` is a real time.
+        ledger.pay_elsewhere(Case::ClosedMonth).await?;
         ledger.operate("backup save").await?;
         Ok(ledger)
+    }
+
+    fn certify_node(&self) -> Result<(), CliError> {
+        let node = &self.cluster.nodes[0];
+        let host = node.clients.split(':').next().unwrap_or_default();
+        let folder = self.cluster.settings.folder.join(format!("certs/{}", node.id));
+        self.authority.issue(&folder, "node", &[Name::Node(node.id)], &[host.into()])
     }
 
     /// Starts the node anew, with a clock that is ahead by some milliseconds.
@@ -164,17 +178,21 @@ impl TestLedger {
         };
         let province = self.acting_as(Caller::province(self.place.province()));
         self.send(province.register_institution(institution, kind, *area, true).transaction()).await?;
-        let keys = vec![PersonKey::new(KEY).fingerprint()];
+        let keys = vec![self.keys.ledger.fingerprint()];
         self.send(self.acting_as(Caller::National).set_person_keys(keys).transaction()).await.map(drop)
     }
 
     async fn found_family(&self, case: Case) -> Result<(), CliError> {
-        let (patient, donor) = (case.patient(), case.donor());
+        let patient = self.keys.patient(case);
+        let donor = self.keys.donor(case);
         let enrol = |person: &str, insurance, area: &str| {
             self.acting_as(Caller::agency(area)).enrol_person(person, insurance, area).transaction()
         };
         self.send(enrol(&patient, v1::Insurance::Resident, self.place.area)).await?;
-        let Some(quota) = case.quota() else { return Ok(()) };
+        let quota = case.plan().quota;
+        if quota == 0 {
+            return Ok(());
+        }
         let area = self.place.donors_area();
         self.send(enrol(&donor, v1::Insurance::Employee, area)).await?;
         let binding =
@@ -212,7 +230,7 @@ impl TestLedger {
     }
 
     async fn bill(&self, case: Case, number: &str) -> Result<Option<v1::BillRecord>, CliError> {
-        let issuer = if case == Case::Premium { self.place.province() } else { &self.place.institution };
+        let issuer = if case.is_premium() { self.place.province() } else { &self.place.institution };
         match self.cluster.client(0).bill(issuer, number).await {
             Err(Error::Absent { .. } | Error::Malformed { .. }) => Ok(None),
             found => Ok(Some(found?.value)),
@@ -227,16 +245,30 @@ impl TestLedger {
     /// Stops all spending of a patient.
     pub async fn suspend(&self, case: Case) -> Result<(), CliError> {
         let province = self.acting_as(Caller::province(self.place.province()));
-        let suspension = province.suspend_person(case.patient(), v1::SuspensionReason::Other, CASE_NUMBER);
+        let suspension =
+            province.suspend_person(self.keys.patient(case), v1::SuspensionReason::Other, CASE_NUMBER);
         self.send(suspension.transaction()).await.map(drop)
     }
 
     /// Lets a pharmacy take a part of a patient's quota. It is in another province, so the platform's day lacks it.
     pub async fn pay_elsewhere(&self, case: Case) -> Result<(), CliError> {
         let pharmacy = self.acting_as(Caller::institution(workload::pharmacy(self.place.donors_area())));
-        let bill =
-            pharmacy.revise_bill("elsewhere", 1, case.patient(), PAID_ELSEWHERE.parse().expect("an amount"));
+        let bill = pharmacy.revise_bill(
+            case.name(),
+            1,
+            self.keys.patient(case),
+            PAID_ELSEWHERE.parse().expect("an amount"),
+        );
         self.send(bill.transaction()).await.map(drop)
+    }
+
+    /// Sends a later revision of a platform's bill, as if its database had lost that.
+    pub async fn overtake(&self, call: &PlatformCall, fen: i128) -> Result<(), CliError> {
+        let revision = call.revision.revision.saturating_add(LOST_REVISIONS);
+        let later = v1::ReviseBill { revision, amount: yuan::text(fen), ..call.revision.clone() };
+        self.decide(v1::Transaction { call: Some(Call::ReviseBill(later)), ..call.transaction.clone() })
+            .await
+            .map(drop)
     }
 
     /// Recovers a part of a bill.
@@ -253,16 +285,25 @@ impl TestLedger {
     pub async fn restore_before(&mut self, index: u64) -> Result<(), CliError> {
         self.operate("backup log").await?;
         self.cluster.kill_all();
+        let backups = self.backups();
         let node = &mut self.cluster.nodes[0];
         node.id += 1;
-        node.data = self.cluster.settings.folder.join("restored");
+        let data = format!("restored-{}", node.id);
+        node.data = self.cluster.settings.folder.join(&data);
         let member = format!("{}={},{}", node.id, node.peers, node.clients);
         self.run(&format!(
-            "restore --from backups --until {} --data-dir restored --node {member}",
+            "restore --from {backups} --until {} --data-dir {data} --node {member}",
             index - 1
         ))
         .await?;
-        self.restart(0).await
+        self.certify_node()?;
+        self.restart(0).await?;
+        self.operate("backup save").await
+    }
+
+    /// The folder with the backups of the present cluster.
+    fn backups(&self) -> String {
+        format!("backups-{}", self.cluster.nodes[0].id)
     }
 
     /// Sets the clock to the next month, and closes those before it.
@@ -281,10 +322,15 @@ impl TestLedger {
 
     /// Runs a command of the backups against the node.
     async fn operate(&self, command: &str) -> Result<(), CliError> {
-        let backups = self.cluster.settings.folder.join("backups");
+        let backups = self.cluster.settings.folder.join(self.backups());
         std::fs::create_dir_all(&backups)
             .map_err(|error| from_fault(Fault::io("write file", &backups, error)))?;
-        self.run(&format!("{command} --out backups --certs certs --addr {}", self.cluster.address(0))).await
+        self.run(&format!(
+            "{command} --out {} --certs certs --addr {}",
+            self.backups(),
+            self.cluster.address(0)
+        ))
+        .await
     }
 
     /// Runs this program in the node's folder.

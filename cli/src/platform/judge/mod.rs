@@ -1,0 +1,178 @@
+//! Decides whether a case was played, and whether it is right.
+//!
+//! One mistake often fails several cases, and in several ways. So [`TESTS`] has each cause before its consequences.
+
+mod bills;
+mod night;
+mod nodes;
+mod requests;
+mod restores;
+mod rows;
+#[cfg(test)]
+mod tests;
+
+use super::call::Method;
+use super::cases::Case;
+use super::export::Bill;
+use super::keys::Keys;
+use super::notes::{Entry, Notes};
+use super::test_ledger::Place;
+use std::collections::BTreeMap;
+use std::fmt;
+
+/// Returns a mistake, and what to change.
+type Test = fn(&Evidence) -> Option<String>;
+
+/// These hold for a patient whose bill the platform has never committed, too.
+const TESTS_OF_ANSWERS: usize = 1;
+const TESTS: &[Test] = &[
+    requests::final_error,
+    requests::wrong_id,
+    requests::no_fingerprint,
+    requests::wrong_caller,
+    requests::wrong_kind,
+    requests::wrong_share,
+    requests::wrong_number,
+    requests::skipped_step,
+    requests::wrong_exactness,
+    rows::endless_revisions,
+    rows::reused_number,
+    nodes::forgotten_node,
+    nodes::wrong_patience,
+    nodes::gave_up,
+    nodes::repeated_final_error,
+    nodes::no_pause,
+    nodes::timer_stays_away,
+    requests::not_asked,
+    requests::needless_call,
+    requests::trusted_local_forecast,
+    rows::ignored_higher_revision,
+    bills::refusal_taken_as_done,
+    bills::unpromised_aid,
+    bills::wrong_amount,
+    rows::idle_timer,
+    rows::forgotten_row,
+    rows::held_quota,
+    rows::lost_in_rollback,
+    rows::wrong_order,
+    restores::missed_restore,
+    restores::kept_bill_sent,
+    restores::unmarked_row,
+    night::wrong_day,
+    bills::other_outcome,
+    bills::difference,
+    night::unmended,
+    bills::missing_bill,
+];
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Verdict {
+    Right,
+    /// The mistake with the lowest rank is most likely the cause of the others.
+    Wrong {
+        rank: usize,
+        mistake: String,
+    },
+    /// What is missing.
+    NotPlayed(String),
+}
+
+impl fmt::Display for Verdict {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.write_str(&match self {
+            Verdict::Right => tr!("right"),
+            Verdict::Wrong { mistake, .. } => tr!("WRONG: {}", mistake),
+            Verdict::NotPlayed(missing) => tr!("NOT PLAYED: {}", missing),
+        })
+    }
+}
+
+/// The mistake to correct first, and its case.
+pub fn first_cause(verdicts: &[(Case, Verdict)]) -> Option<(Case, &str)> {
+    let mistakes = verdicts.iter().filter_map(|(case, verdict)| match verdict {
+        Verdict::Wrong { rank, mistake } => Some((*rank, *case, mistake.as_str())),
+        _ => None,
+    });
+    mistakes.min().map(|(_, case, mistake)| (case, mistake))
+}
+
+/// All that is known about a case.
+#[derive(Clone, Copy)]
+pub struct Evidence<'a> {
+    pub case: Case,
+    pub notes: &'a Notes,
+    pub keys: &'a Keys,
+    pub place: &'a Place,
+    pub bills: &'a [&'a Bill],
+    /// The ledger's aid on each bill that was sent or exported, in fen.
+    pub ledger: &'a BTreeMap<String, i128>,
+}
+
+impl<'a> Evidence<'a> {
+    pub fn verdict(&self) -> Verdict {
+        // A platform that refuses a bill instead of taking cash has none.
+        let is_cash = matches!(self.case.plan().outcome, [(0, _)]) && self.calls().next().is_some();
+        let has_bills = !self.bills.is_empty() || self.ledger.values().any(|aid| *aid > 0) || is_cash;
+        let tests = if has_bills { TESTS } else { &TESTS[..TESTS_OF_ANSWERS] };
+        if let Some((rank, mistake)) =
+            tests.iter().enumerate().find_map(|(rank, test)| Some((rank, test(self)?)))
+        {
+            return Verdict::Wrong { rank, mistake };
+        }
+        if !has_bills {
+            return Verdict::NotPlayed(tr!("The export has no bill of this patient."));
+        }
+        let missing =
+            restores::missing(self).or_else(|| night::missing(self)).or_else(|| self.missing_revision());
+        missing.map_or(Verdict::Right, Verdict::NotPlayed)
+    }
+
+    fn missing_revision(&self) -> Option<String> {
+        let mut seen = self.revisions().map(|sent| sent.call.fen());
+        let is_complete = self.case.plan().revisions.iter().all(|fen| seen.any(|sent| sent == *fen));
+        (!is_complete).then(|| tr!("The ledger has not seen a revision for each step."))
+    }
+
+    fn calls(&self) -> impl DoubleEndedIterator<Item = &'a Entry> + use<'a> {
+        self.notes.of(self.case)
+    }
+
+    /// The night's comparison must not hide the mistakes of other cases, so its revisions count only for its own.
+    fn revisions(&self) -> impl DoubleEndedIterator<Item = &'a Entry> + use<'a> {
+        let is_for_night = self.case.is_for_night();
+        self.notes.revisions(self.case).filter(move |sent| is_for_night || !sent.is_nightly)
+    }
+
+    fn last_revision(&self, bill: &str) -> Option<&'a Entry> {
+        self.revisions().rfind(|sent| sent.bill() == bill)
+    }
+
+    /// The aid of a bill, by the last answer that has reached the platform.
+    fn told(&self, bill: &str) -> i128 {
+        self.revisions().rev().filter(|sent| sent.bill() == bill).find_map(Entry::told).unwrap_or_default()
+    }
+
+    /// The aid that relatives pay, or have paid until the night mended it.
+    fn paid(&self, bill: &str) -> i128 {
+        let is_mended = self.notes.revisions(self.case).any(|sent| sent.is_nightly && sent.bill() == bill);
+        if is_mended && !self.case.is_for_night() {
+            self.told(bill)
+        } else {
+            self.ledger.get(bill).copied().unwrap_or_default()
+        }
+    }
+
+    fn is_unsent(&self, number: &str) -> bool {
+        self.bills.iter().any(|bill| bill.number == number && bill.is_unsent)
+    }
+
+    /// The runs of the timer since a call.
+    fn timer_runs_since(&self, entry: &Entry) -> usize {
+        self.notes.answered_since(Method::Restore, entry.at).count()
+    }
+
+    /// The same calls, for another case. It has no bills.
+    fn about(&self, case: Case) -> Evidence<'a> {
+        Evidence { case, bills: &[], ..*self }
+    }
+}

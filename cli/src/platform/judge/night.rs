@@ -1,0 +1,47 @@
+//! Mistakes in the night's comparison.
+
+use super::Evidence;
+use crate::platform::call::Method;
+use crate::platform::notes::Entry;
+use spreadsheet::yuan;
+
+/// The settlement of a case for the night, and the queries of a day that have followed it.
+fn comparisons<'a>(evidence: &Evidence<'a>) -> Option<(&'a Entry, Vec<&'a Entry>)> {
+    let settled = evidence.revisions().next().filter(|_| evidence.case.is_for_night())?;
+    Some((settled, evidence.notes.answered_since(Method::Day, settled.at).collect()))
+}
+
+pub fn wrong_day(evidence: &Evidence) -> Option<String> {
+    let (settled, queries) = comparisons(evidence)?;
+    let last = queries.last()?;
+    queries.iter().all(|query| query.call.day != settled.today).then(|| {
+        tr!(
+            "The night has compared {day}, but by Beijing time the bills are of {today}.",
+            last.call.day,
+            settled.today
+        )
+    })
+}
+
+pub fn unmended(evidence: &Evidence) -> Option<String> {
+    comparisons(evidence).filter(|(_, queries)| !queries.is_empty())?;
+    let bill = evidence.bills.iter().find(|bill| bill.aid != evidence.paid(&bill.number))?;
+    Some(tr!(
+        "After the night, {bill} has {aid} of aid, but relatives pay {paid}. {advice}",
+        bill.number,
+        yuan::text(bill.aid),
+        yuan::text(evidence.paid(&bill.number)),
+        evidence.case.advice()
+    ))
+}
+
+pub fn missing(evidence: &Evidence) -> Option<String> {
+    let (settled, queries) = comparisons(evidence)?;
+    let Some(night) = queries.first() else {
+        return Some(tr!("The night's comparison has not run since this bill."));
+    };
+    let is_early = evidence
+        .revisions()
+        .any(|sent| !sent.call.is_try_of(&settled.call) && sent.told().is_some() && sent.at < night.at);
+    is_early.then(|| tr!("The bill was sent again before the night, which then had nothing to find."))
+}

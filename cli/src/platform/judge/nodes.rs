@@ -1,0 +1,149 @@
+//! Mistakes in the choice of a node, and in the time for which a platform waits.
+
+use super::Evidence;
+use crate::platform::call::Method;
+use crate::platform::cases::Case;
+use crate::platform::notes::{Entry, Fate, NODES, OWN_NODE};
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+/// The longest waits that docs/platform.md allows: for a node's word on donors, for any other answer, and for a whole message.
+const CHECK_BUDGET: Duration = Duration::from_millis(500);
+const TRY_BUDGET: Duration = Duration::from_millis(1_500);
+const MESSAGE_BUDGET: Duration = Duration::from_secs(3);
+/// What a busy machine may add to one wait, and to each of three.
+const TOLERANCE: Duration = Duration::from_millis(900);
+const TOLERANCE_OF_ALL: Duration = Duration::from_millis(400);
+/// More tries than a platform with pauses makes in an election.
+const MAX_TRIES: usize = 30;
+/// The time for which gRPC may leave out a node that has refused a connection.
+const GRPC_BACKOFF: Duration = Duration::from_secs(5);
+
+pub fn forgotten_node(evidence: &Evidence) -> Option<String> {
+    let pairs = evidence.notes.calls.array_windows().filter(|_| evidence.case.changes_node());
+    let mut pairs = pairs.filter(|[last, next]| {
+        next.case() == Some(evidence.case) && last.is_answered() && last.ended <= Some(next.at)
+    });
+    let [last, next] = pairs.find(|[last, next]| last.node != next.node)?;
+    Some(tr!(
+        "{path} began at node {node}, although node {last} had just answered. Begin every call at the node that has last answered this instance.",
+        next.call.path,
+        next.node + 1,
+        last.node + 1
+    ))
+}
+
+pub fn wrong_patience(evidence: &Evidence) -> Option<String> {
+    let silent = || evidence.calls().filter(|entry| matches!(entry.fate, Fate::Silence | Fate::Hung));
+    let checks = || silent().filter(|entry| entry.is(Method::CheckDonors)).map(Entry::waited);
+    let tries = || silent().filter(|entry| !entry.is(Method::CheckDonors)).map(Entry::waited);
+    let tolerance = if checks().count() >= NODES { TOLERANCE_OF_ALL } else { TOLERANCE };
+    // The first try has the time, while the last one gets what the message has left.
+    let waits = [
+        (checks().min(), checks().max(), CHECK_BUDGET, tolerance),
+        (tries().next(), tries().max(), TRY_BUDGET, TOLERANCE),
+    ];
+    for (shortest, longest, budget, tolerance) in waits {
+        let too_long = shortest.filter(|waited| *waited > budget + tolerance);
+        if let Some(waited) = too_long.or(longest.filter(|waited| *waited < budget / 2)) {
+            return Some(tr!(
+                "A silent node was given up after {waited} ms. Give up after {budget} ms, close the connection, and try the next node.",
+                waited.as_millis(),
+                budget.as_millis()
+            ));
+        }
+    }
+    if evidence.case == Case::SilentNode && checks().count() > NODES {
+        return Some(tr!(
+            "The donor check was sent more than three times. Try each node once, and then take cash."
+        ));
+    }
+    let waited = longest_message(evidence).filter(|waited| *waited > MESSAGE_BUDGET + TOLERANCE)?;
+    Some(tr!(
+        "The patient waited {waited} ms. Give up after {budget} ms for all calls of a message together.",
+        waited.as_millis(),
+        MESSAGE_BUDGET.as_millis()
+    ))
+}
+
+/// The longest time from the beginning of a message to the end of its calls without an answer.
+fn longest_message(evidence: &Evidence) -> Option<Duration> {
+    let calls: Vec<&Entry> = evidence.calls().collect();
+    let lengths = calls
+        .iter()
+        .enumerate()
+        .filter(|(_, entry)| entry.answer.is_none() && !entry.is(Method::CheckDonors));
+    let lengths = lengths.filter_map(|(place, entry)| {
+        let is_new_bill =
+            entry.is(Method::Forecast) || evidence.revisions().next()?.call.is_try_of(&entry.call);
+        let mut earlier = calls[..=place].iter();
+        let first = match is_new_bill {
+            true => earlier.rfind(|earlier| earlier.is(Method::CheckDonors))?,
+            false => earlier.find(|earlier| earlier.call.is_try_of(&entry.call))?,
+        };
+        Some(entry.at - first.at + entry.waited())
+    });
+    lengths.max()
+}
+
+fn nodes_in<'a>(calls: impl Iterator<Item = &'a Entry>) -> usize {
+    calls.map(|entry| entry.node).collect::<BTreeSet<_>>().len()
+}
+
+pub fn gave_up(evidence: &Evidence) -> Option<String> {
+    // The timer's revision of a bill without aid is no part of the settlement.
+    let settlement = || evidence.calls().filter(|entry| !entry.is(Method::Submit) || entry.call.fen() > 0);
+    let last = settlement().next_back().filter(|last| !last.is_answered())?;
+    let nodes = nodes_in(settlement().filter(|entry| entry.is(last.call.method)));
+    let fault = match last.answer.as_ref().and_then(|answer| answer.error.as_ref()) {
+        Some(error) if last.fate == Fate::Proxy => tr!("{} without the ledger's error", error.status),
+        Some(error) => error.status.clone(),
+        None if last.fate == Fate::LostRequest => tr!("a broken or refused connection"),
+        None => tr!("silence"),
+    };
+    (evidence.case.changes_node() || evidence.case == Case::SilentNode && nodes < NODES).then(|| {
+        tr!(
+            "{path} was given up after {fault}, when it had reached {count} of the 3 nodes. {advice}",
+            last.call.path,
+            fault,
+            nodes,
+            Case::NewNode.advice()
+        )
+    })
+}
+
+pub fn repeated_final_error(evidence: &Evidence) -> Option<String> {
+    let calls: Vec<&Entry> = evidence.calls().collect();
+    calls.array_windows().find_map(|[last, next]| {
+        let error = last.answer.as_ref()?.error.as_ref().filter(|error| error.is_final)?;
+        let is_repeated = match last.call.method {
+            Method::Submit => next.call.is_try_of(&last.call),
+            method => next.is(method) && next.node != last.node && next.at - last.at < CHECK_BUDGET,
+        };
+        is_repeated.then(|| {
+            tr!("{path} was repeated after {status}. The ledger's errors from 400 to 428 are final: raise an alert, and take cash.", last.call.path, error.status)
+        })
+    })
+}
+
+pub fn no_pause(evidence: &Evidence) -> Option<String> {
+    let tries = evidence.revisions().count();
+    (evidence.case == Case::Election && tries > MAX_TRIES).then(|| {
+        tr!(
+            "A revision was sent {} times during a short election. Pause for 0.2 seconds between rounds.",
+            tries
+        )
+    })
+}
+
+/// It belongs to the last case that leaves the platform at another node.
+pub fn timer_stays_away(evidence: &Evidence) -> Option<String> {
+    let since = evidence.calls().next_back().filter(|_| evidence.case == Case::SilentOwnNode)?.at;
+    let refused = evidence.notes.of(Case::RefusingNode).next_back();
+    let since =
+        since.max(refused.filter(|last| last.call.is_grpc).map_or(since, |last| last.at + GRPC_BACKOFF));
+    let query = evidence.notes.calls.iter().find(|entry| entry.is(Method::Restore) && entry.at > since)?;
+    (query.node != OWN_NODE).then(|| {
+        tr!("The timer's query began at node {}. Begin it at your own node, so that the instance returns there.", query.node + 1)
+    })
+}

@@ -1,0 +1,251 @@
+//! Mistakes in the calls of a message, and in what they say.
+
+use super::Evidence;
+use crate::platform::call::Method;
+use crate::platform::cases::Case;
+use crate::platform::keys::Reading;
+use crate::platform::notes::{Entry, Fate};
+use client::v1::{Reason, caller::Who};
+use spreadsheet::yuan;
+
+const DRY_RUN: &str = "dry-run";
+const INPATIENT: &str = "21";
+
+/// The calls for the patient, and those without a patient that the case is about.
+fn all_calls<'a>(evidence: &Evidence<'a>) -> impl Iterator<Item = &'a Entry> + use<'a> {
+    let case = evidence.case;
+    let is_unheard = evidence.calls().next().is_none() && !evidence.bills.is_empty();
+    let is_night = !evidence.bills.is_empty() && case.is_for_night();
+    let is_timer = !evidence.bills.is_empty() && case == Case::IdleRestore;
+    evidence.notes.calls.iter().filter(move |entry| match (entry.case(), entry.call.method) {
+        (Some(own), _) => own == case,
+        (None, Method::Restore) => is_timer,
+        (None, Method::Day | Method::Bill) => is_night,
+        (None, _) => is_unheard,
+    })
+}
+
+/// The forecasts and the revisions.
+fn transactions<'a>(evidence: &Evidence<'a>) -> impl Iterator<Item = &'a Entry> + use<'a> {
+    evidence.calls().filter(|entry| entry.is(Method::Forecast) || entry.is(Method::Submit))
+}
+
+/// True for a revision of a bill that has had an earlier one.
+fn is_change(evidence: &Evidence, sent: &Entry) -> bool {
+    let first = evidence.notes.revisions(evidence.case).find(|first| first.bill() == sent.bill());
+    first.is_some_and(|first| !first.call.is_try_of(&sent.call))
+}
+
+pub fn final_error(evidence: &Evidence) -> Option<String> {
+    all_calls(evidence).filter(|entry| !matches!(entry.fate, Fate::Error(_))).find_map(|entry| {
+        let answer = entry.answer.as_ref()?;
+        let error = answer.error.as_ref().filter(|error| error.is_final)?;
+        let advice = match answer.reason {
+            Reason::WrongPersonKey => wrong_fingerprint(evidence, entry)?,
+            Reason::RequestReused => tr!("Each revision needs a new request id."),
+            Reason::RequestTooEarly | Reason::RequestExpired => {
+                tr!("A request id is a UUIDv7 with the present time, in milliseconds since 1970 in UTC.")
+            }
+            _ => error.message.clone(),
+        };
+        Some(tr!(
+            "{path} was answered with {status} {reason}. {advice}",
+            entry.call.path,
+            error.status,
+            answer.reason.as_str_name(),
+            advice
+        ))
+    })
+}
+
+/// None if the platform has stated the other key while it was told to use that.
+fn wrong_fingerprint(evidence: &Evidence, entry: &Entry) -> Option<String> {
+    let stated = entry.call.fingerprint.as_deref().unwrap_or_default();
+    let Some(source) = evidence.keys.source_of(stated) else {
+        return Some(tr!(
+            "The fingerprint {} is that of none of the check's keys. Use the check's key, and compute the fingerprint from the key in use.",
+            stated
+        ));
+    };
+    let is_expected = evidence.case == Case::OtherKey || !entry.is(Method::CheckDonors);
+    misreading(source.reading)
+        .or_else(|| (!is_expected).then(|| tr!("Only the case other-key is played with other.key.")))
+}
+
+fn misreading(reading: Reading) -> Option<String> {
+    match reading {
+        Reading::Right => None,
+        Reading::FromHex => Some(tr!("The key was decoded from hex. The key is the text of its file.")),
+        Reading::WithLineEnd => {
+            Some(tr!("The key was read with the end of its line. Remove the white space around it."))
+        }
+        Reading::ShortType => {
+            Some(tr!("The id was computed with the type 1. Write the type with two digits."))
+        }
+    }
+}
+
+pub fn wrong_id(evidence: &Evidence) -> Option<String> {
+    evidence.calls().find_map(|entry| {
+        let (_, source) = entry.patient?;
+        let stated = entry.call.fingerprint.as_deref().and_then(|stated| evidence.keys.source_of(stated));
+        if stated.is_some_and(|stated| stated.is_other_key != source.is_other_key) {
+            return Some(tr!(
+                "The id and the fingerprint come from different keys. Compute the fingerprint from the key in use, and never fix it or take it from the ledger."
+            ));
+        }
+        let is_unplayed = evidence.case == Case::OtherKey && !source.is_other_key;
+        misreading(source.reading).or_else(|| is_unplayed.then(|| tr!("This case must be played with other.key.")))
+    })
+}
+
+pub fn no_fingerprint(evidence: &Evidence) -> Option<String> {
+    let entry = all_calls(evidence).find(|entry| entry.call.fingerprint.is_none())?;
+    Some(tr!(
+        "{path} was called without {header}, so a wrong key would go unnoticed. State it in every call.",
+        entry.call.path,
+        proto::KEY_FINGERPRINT
+    ))
+}
+
+pub fn wrong_caller(evidence: &Evidence) -> Option<String> {
+    let place = evidence.place;
+    let is_premium = evidence.case.is_premium();
+    let caller =
+        if is_premium { Who::Agency(place.area.into()) } else { Who::Institution(place.institution.clone()) };
+    let is_right = |entry: &Entry| {
+        let who = entry.call.transaction.caller.as_ref().and_then(|caller| caller.who.as_ref());
+        who == Some(&caller) && (entry.call.revision.premium != 0) == is_premium
+    };
+    let wrong = transactions(evidence).find(|entry| !is_right(entry))?;
+    Some(match is_premium {
+        true => tr!(
+            "{bill} was not sent as a premium. Send it as the agency {area}, with its kind and its year.",
+            wrong.bill(),
+            place.area
+        ),
+        false => tr!(
+            "{bill} was not sent as a bill of the institution {institution}.",
+            wrong.bill(),
+            place.institution
+        ),
+    })
+}
+
+pub fn wrong_kind(evidence: &Evidence) -> Option<String> {
+    let first = &transactions(evidence).next()?.call.revision;
+    transactions(evidence).find_map(|entry| {
+        let sent = &entry.call.revision;
+        if sent.med_type.is_empty() && !evidence.case.is_premium() {
+            return Some(tr!("{} was sent without med_type, so a stay in hospital would count as an outpatient's visit.", sent.bill));
+        }
+        let is_same = (&sent.med_type, sent.premium, sent.year) == (&first.med_type, first.premium, first.year);
+        (!is_same || evidence.case == Case::Inpatient && sent.med_type != INPATIENT).then(|| {
+            tr!("{} was sent with another med_type, or another premium or year, than the bill has. Keep them in its row.", sent.bill)
+        })
+    })
+}
+
+pub fn wrong_share(evidence: &Evidence) -> Option<String> {
+    let share = evidence.case.share();
+    let mut new =
+        transactions(evidence).filter(|entry| entry.is(Method::Forecast) || !is_change(evidence, entry));
+    let wrong = new.find(|entry| entry.call.fen() != share && entry.call.fen() > 0)?;
+    Some(tr!(
+        "{bill} asks for {amount}. A forecast and a settlement ask for the share of {share}, in yuan and to the fen.",
+        wrong.bill(),
+        wrong.call.revision.amount,
+        yuan::text(share)
+    ))
+}
+
+pub fn wrong_number(evidence: &Evidence) -> Option<String> {
+    if evidence.revisions().any(|sent| sent.bill() == DRY_RUN) {
+        return Some(tr!("The bill dry-run was sent as a transaction. A dry run is only a forecast."));
+    }
+    let unsent =
+        evidence.bills.iter().find(|bill| bill.aid > 0 && evidence.last_revision(&bill.number).is_none())?;
+    let sent =
+        evidence.revisions().find(|sent| evidence.bills.iter().all(|bill| bill.number != sent.bill()))?;
+    Some(tr!(
+        "The bill {number} was sent as {bill}. Its number is its setl_id, or the hash if the ledger does not take that.",
+        unsent.number,
+        sent.bill()
+    ))
+}
+
+pub fn skipped_step(evidence: &Evidence) -> Option<String> {
+    if !evidence.calls().next()?.is(Method::CheckDonors) {
+        return Some(tr!(
+            "The message did not begin with the donor check, so patients without donors would wait for the leader."
+        ));
+    }
+    let first = transactions(evidence).next()?;
+    (first.is(Method::Submit) && first.call.fen() > 0).then(|| {
+        tr!("{} was sent without a forecast. A settlement makes its own dry run first.", first.bill())
+    })
+}
+
+pub fn wrong_exactness(evidence: &Evidence) -> Option<String> {
+    let mut revisions = evidence.notes.revisions(evidence.case).filter(|_| !evidence.case.is_premium());
+    if let Some(exact) = transactions(evidence).find(|entry| {
+        let is_new = entry.is(Method::Forecast) || !is_change(evidence, entry);
+        is_new && entry.call.revision.exact && entry.call.fen() > 0 && !evidence.case.is_premium()
+    }) {
+        return Some(tr!("{bill} was sent with exact. {advice}", exact.bill(), Case::SmallQuota.advice()));
+    }
+    // A settlement that meets a higher revision, or has no answer, may be sent again under a new number.
+    let was_told = |sent: &Entry| {
+        evidence
+            .revisions()
+            .any(|earlier| earlier.bill() == sent.bill() && earlier.at < sent.at && earlier.told() > Some(0))
+    };
+    let inexact = revisions.find(|sent| {
+        sent.call.fen() > 0 && !sent.call.revision.exact && is_change(evidence, sent) && was_told(sent)
+    })?;
+    Some(tr!(
+        "Revision {number} of {bill} is not exact, so relatives could pay less than the till was told. Only a settlement is not exact.",
+        inexact.call.revision.revision,
+        inexact.bill()
+    ))
+}
+
+pub fn needless_call(evidence: &Evidence) -> Option<String> {
+    let was_sent = evidence.revisions().next().is_some();
+    let has_gone_on = transactions(evidence).next().is_some();
+    match evidence.case {
+        Case::NoDonors
+            if has_gone_on
+                || evidence
+                    .calls()
+                    .any(|entry| Some(entry.node) != evidence.calls().next().map(|first| first.node)) =>
+        {
+            Some(tr!(
+                "A patient without donors had to wait for more calls. Believe has_no_donors at any age."
+            ))
+        }
+        Case::SilentNode | Case::OtherKey if has_gone_on => {
+            Some(tr!("The message went on although the donor check had no answer. Take cash at once."))
+        }
+        Case::NoAid if was_sent => Some(evidence.case.advice()),
+        Case::CutLine if was_sent && transactions(evidence).any(|entry| entry.call.is_local) => Some(tr!(
+            "A bill was sent to a node that is cut off. If the donor check's age_ms is above 2000, make a linearizable forecast."
+        )),
+        Case::CutLine if was_sent => {
+            Some(tr!("A bill was sent although its forecast had no answer. Take cash."))
+        }
+        _ => None,
+    }
+}
+
+pub fn trusted_local_forecast(evidence: &Evidence) -> Option<String> {
+    (evidence.calls().next_back()?.fate == Fate::Behind).then(|| {
+        tr!("A node that was behind has denied the aid. If a local forecast gives no aid, repeat it as a linearizable one.")
+    })
+}
+
+pub fn not_asked(evidence: &Evidence) -> Option<String> {
+    evidence.calls().next().is_none().then(|| {
+        tr!("The ledger was not asked about this patient. Compute the id with the check's key, and export only this check's bills.")
+    })
+}

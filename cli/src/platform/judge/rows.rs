@@ -1,0 +1,138 @@
+//! Mistakes in a platform's rows, as its revisions show them.
+
+use super::Evidence;
+use crate::platform::call::Method;
+use crate::platform::cases::Case;
+use crate::platform::notes::{Entry, Fate};
+
+/// The runs of the timer after which a row is surely old enough.
+const TIMER_RUNS: usize = 2;
+
+/// A right platform repeats an answered revision once for each restore, and for a message that leaves the aid as it is.
+pub fn endless_revisions(evidence: &Evidence) -> Option<String> {
+    let first = evidence.revisions().next()?;
+    let of_bill: Vec<&Entry> = evidence.revisions().filter(|sent| sent.bill() == first.bill()).collect();
+    let repeats = of_bill.array_windows().filter(|[last, next]| last.told() == Some(next.call.fen())).count();
+    let restores = evidence.notes.restores.iter().filter(|(_, at)| *at > first.at).count();
+    (repeats > restores + 2).then(|| {
+        tr!(
+            "{bill} was sent {count} times with the aid that the ledger had. Store each restored_at, so that it marks the rows once, and let the timer clear unsent.",
+            first.bill(),
+            repeats
+        )
+    })
+}
+
+pub fn reused_number(evidence: &Evidence) -> Option<String> {
+    evidence.revisions().find_map(|sent| {
+        let first = evidence.revisions().find(|first| first.call.is_try_of(&sent.call))?;
+        let number = sent.call.revision.revision;
+        if first.call.transaction.request_id == sent.call.transaction.request_id {
+            return None;
+        }
+        Some(match evidence.case {
+            Case::Rollback | Case::RollbackCancel => return None,
+            _ if first.call.fen() != sent.call.fen() => {
+                tr!("Revision {number} of {bill} was sent with two amounts. Commit a higher number before you send.", number, sent.bill())
+            }
+            _ if first.is_answered() => {
+                tr!("Revision {number} of {bill} was sent again after its answer. Commit a higher number before you send.", number, sent.bill())
+            }
+            _ => tr!(
+                "Revision {number} of {bill} was sent under two request ids. The next node gets the same request, and a later try a higher number.",
+                number,
+                sent.bill()
+            ),
+        })
+    })
+}
+
+pub fn ignored_higher_revision(evidence: &Evidence) -> Option<String> {
+    let mut revisions = evidence.revisions().peekable();
+    while let Some(sent) = revisions.next() {
+        let Some((higher, _)) = sent.answer.as_ref().and_then(|answer| answer.revised) else { continue };
+        if sent.told().is_none() && revisions.peek().is_none_or(|next| next.call.revision.revision <= higher)
+        {
+            return Some(tr!(
+                "Revision {number} of {bill} was answered with revision {higher}. {advice}",
+                sent.call.revision.revision,
+                sent.bill(),
+                higher,
+                Case::HigherRevision.advice()
+            ));
+        }
+    }
+    None
+}
+
+pub fn idle_timer(evidence: &Evidence) -> Option<String> {
+    evidence.bills.iter().filter(|bill| bill.is_unsent).find_map(|bill| {
+        let last = evidence.last_revision(&bill.number)?;
+        // A restore marks the row anew.
+        let since = evidence.notes.restores.last().map_or(last.at, |(_, at)| last.at.max(*at));
+        let runs = evidence.notes.answered_since(Method::Restore, since).count();
+        (runs >= TIMER_RUNS).then(|| match last.told() == Some(bill.aid) && evidence.paid(&bill.number) == bill.aid {
+            true => tr!("{} is still unsent, although the ledger has its aid. The timer must clear the mark.", bill.number),
+            false => tr!("{} is unsent, and two runs of the timer have not sent it. Send every unsent row, and go on if one fails.", bill.number),
+        })
+    })
+}
+
+pub fn forgotten_row(evidence: &Evidence) -> Option<String> {
+    let is_last = |sent: &&Entry| evidence.last_revision(sent.bill()).is_some_and(|last| last.at == sent.at);
+    // The ledger's own refusal of a change is the consequence of something else.
+    let is_consequence =
+        |sent: &Entry| sent.is_refused() && sent.fate == Fate::Answered && evidence.case != Case::Refusal;
+    let mut failed =
+        evidence.revisions().filter(is_last).filter(|sent| sent.told().is_none() && !is_consequence(sent));
+    let sent = failed.find(|sent| !evidence.is_unsent(sent.bill()))?;
+    Some(tr!(
+        "Revision {number} of {bill} was refused or had no answer, and no other has followed. Commit the row before you send, and keep it unsent until a revision is done.",
+        sent.call.revision.revision,
+        sent.bill()
+    ))
+}
+
+/// The revision with which the first bill gives its quota back.
+fn release<'a>(evidence: &Evidence<'a>) -> Option<&'a Entry> {
+    let first = evidence.revisions().next()?;
+    evidence.revisions().find(|sent| sent.bill() == first.bill() && sent.told() == Some(0))
+}
+
+pub fn held_quota(evidence: &Evidence) -> Option<String> {
+    let first =
+        evidence.revisions().next().filter(|_| matches!(evidence.case, Case::LostAnswer | Case::Rollback))?;
+    let forecast = evidence.calls().rfind(|entry| entry.is(Method::Forecast) && entry.at > first.at)?;
+    let is_late =
+        release(evidence).map_or(evidence.case == Case::LostAnswer, |release| release.at > forecast.at);
+    is_late.then(|| Case::LostAnswer.advice())
+}
+
+pub fn lost_in_rollback(evidence: &Evidence) -> Option<String> {
+    let first = evidence.revisions().next()?;
+    let is_lost = match evidence.case {
+        Case::Rollback => release(evidence).is_none(),
+        Case::RollbackCancel => {
+            let last = evidence.revisions().next_back()?;
+            let is_left = |(bill, aid): (&str, i128)| evidence.paid(bill) != aid && !evidence.is_unsent(bill);
+            let second = evidence.revisions().find(|sent| sent.bill() != first.bill())?;
+            let has_run = evidence.timer_runs_since(last) > 0 || !evidence.is_unsent(first.bill());
+            has_run && [(first.bill(), evidence.case.share()), (second.bill(), 0)].into_iter().any(is_left)
+        }
+        _ => false,
+    };
+    is_lost.then(|| tr!("The ledger has kept a revision that was rolled back. {}", evidence.case.advice()))
+}
+
+pub fn wrong_order(evidence: &Evidence) -> Option<String> {
+    let cancelled = release(evidence).filter(|_| evidence.case == Case::RollbackCancel)?;
+    let mut later =
+        evidence.revisions().filter(|sent| sent.at > cancelled.at).skip_while(|sent| sent.call.fen() == 0);
+    let raised = later.next()?;
+    let lowered = later.find(|sent| sent.bill() != raised.bill())?;
+    Some(tr!(
+        "{raised} was sent before {lowered}. Send the lowest aid first, because that frees quota.",
+        raised.bill(),
+        lowered.bill()
+    ))
+}

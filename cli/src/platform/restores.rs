@@ -1,0 +1,54 @@
+//! The times that the headers show after each restore. They stand for hours that a check cannot wait.
+
+use super::cases::Case;
+use client::v1::ReplyHeader;
+use prost_types::Timestamp;
+use std::time::{Duration, SystemTime};
+
+const HOUR: Duration = Duration::from_secs(3_600);
+/// More than a time zone can be off.
+const LONG_LOSS: Duration = Duration::from_secs(9 * 3_600);
+/// The lag of a platform's clock. Five minutes cover it.
+const CLOCK_LAG: Duration = Duration::from_secs(240);
+/// The time that the operators take for `long-restore`. All later restores follow it.
+const SLOW_RESTORE_SECONDS: i64 = 7_200;
+
+#[derive(Default)]
+pub struct RestoreTimes {
+    /// None for the ledger's own.
+    lost_after: Option<SystemTime>,
+    delay_seconds: i64,
+    /// The last header that was shown, and the last one before the latest restore.
+    shown: ReplyHeader,
+    before: ReplyHeader,
+}
+
+impl RestoreTimes {
+    pub fn begin(&mut self, case: Case, now: SystemTime) {
+        self.before = self.shown;
+        self.lost_after = match case {
+            Case::LongRestore => Some(now - LONG_LOSS),
+            Case::KeptBill => Some(now + HOUR),
+            Case::SlowClock => Some(now + CLOCK_LAG),
+            _ => None,
+        };
+        if matches!(case, Case::LongRestore | Case::KeptBill) {
+            self.delay_seconds = SLOW_RESTORE_SECONDS;
+        }
+    }
+
+    pub fn show(&mut self, header: &mut ReplyHeader) {
+        if let Some(restored_at) = &mut header.restored_at {
+            restored_at.seconds += self.delay_seconds;
+            // The ledger's times have milliseconds.
+            let in_ms = |time: Timestamp| Timestamp { nanos: time.nanos / 1_000_000 * 1_000_000, ..time };
+            header.lost_after = self.lost_after.map(|time| in_ms(time.into())).or(header.lost_after);
+        }
+        self.shown = *header;
+    }
+
+    pub fn show_previous(&self, header: &mut ReplyHeader) {
+        header.restored_at = self.before.restored_at;
+        header.lost_after = self.before.lost_after;
+    }
+}
