@@ -192,7 +192,7 @@ async fn measure(args: BenchArgs) -> Result<Exit> {
         seed,
     };
     // The benchmark invents persons and their money. A node that cannot say has no key.
-    if client.person_keys().await.is_ok_and(|keys| !keys.value.fingerprints.is_empty()) {
+    if gateway::has_scheme_started(&client).await.unwrap_or(false) {
         return Err(CliError::usage(tr!(
             "the scheme has been started in this ledger, so it is not one for tests"
         ))

@@ -10,6 +10,7 @@ use client::trust::Purpose;
 use gateway::{Gateway, Settings};
 use operator::connect::{Nodes, connect};
 use runtime::log::{self, LogFormat};
+use runtime::monitor::PROBE_TIMEOUT;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -74,9 +75,23 @@ async fn check_ledger(nodes: &Nodes, settings: &Settings) -> Result<Vec<String>,
     }
 }
 
+/// Refuses a sandbox beside a real ledger. If the ledger cannot say, the sandbox refuses each request by itself.
+async fn check_sandbox(nodes: &Nodes) -> Result<(), CliError> {
+    if gateway::has_scheme_started(&nodes.client()?.within(PROBE_TIMEOUT)).await.unwrap_or(false) {
+        let what = tr!("the scheme has been started in this ledger, so it is not one for tests");
+        return Err(CliError::usage(what).next(tr!(
+            "name the platform as upstream in the file of --config; for a sandbox: gongji demo --gateway"
+        )));
+    }
+    Ok(())
+}
+
 pub async fn run(args: GatewayArgs) -> Result<Exit> {
     let settings = args.source.read()?;
     let filter = log_filter::parse(&settings.log.level)?;
+    if settings.upstream.is_none() {
+        check_sandbox(&args.nodes).await?;
+    }
     if args.check {
         let mut warnings = Gateway::check(&settings).await?;
         if settings.upstream.is_some() {

@@ -14,6 +14,12 @@ impl Client {
         self.nodes.succession.replaced_addresses().await
     }
 
+    /// The address of a cluster that works although another address has a restored copy of it. Either may be the real one, so
+    /// the client uses neither.
+    pub async fn rival_address(&self) -> Option<String> {
+        self.nodes.succession.rival_address().await
+    }
+
     /// Asks the node that this client uses about itself and its cluster.
     pub async fn server_info(&self) -> Result<pb::ServerInfoResponse, Error> {
         let deadline = Instant::now() + self.settings.deadline;

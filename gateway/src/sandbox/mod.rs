@@ -18,6 +18,7 @@ use crate::error::GatewayError;
 use crate::fields::Fields;
 use crate::ledger::LedgerClient;
 use crate::message::{MoneyTransaction, Output, Quirks, Request};
+use crate::test_ledger::has_scheme_started;
 use bytes::Bytes;
 use client::Client;
 use people::People;
@@ -76,9 +77,22 @@ impl Sandbox {
         Sandbox { client, people: People::default(), files: StoredFiles::default(), budget }
     }
 
+    /// Each request asks, because the ledger may have been out of reach at the start, or its scheme may start later.
+    async fn check_ledger(&self) -> Result<(), GatewayError> {
+        if has_scheme_started(&self.client).await? {
+            return Err(GatewayError::refused(
+                "本网关未配置医保平台（upstream），不能对已启动共济业务的账本充当测试环境，本次未办理，请联系经办机构",
+            ));
+        }
+        Ok(())
+    }
+
     /// Answers a request.
     pub async fn answer(&self, request: &Request, quirks: Quirks, now: SystemTime) -> Reply {
         if let Err(error) = request.check_head() {
+            return Reply::Message { result: Err(error), fault: None };
+        }
+        if let Err(error) = self.check_ledger().await {
             return Reply::Message { result: Err(error), fault: None };
         }
         let context = Context {

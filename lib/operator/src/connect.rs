@@ -199,6 +199,16 @@ impl Connection {
     }
 }
 
+fn rivals(address: &str) -> CliError {
+    let what = tr!(
+        "the cluster at {address} is running, and so is a restored copy of it at another address",
+        address
+    );
+    CliError::new(Exit::WrongCluster, what).next(tr!(
+        "if the copy is a rehearsal, remove its address; if it is the real ledger, stop the old cluster"
+    ))
+}
+
 /// Connects to the first node that answers, with the certificate for a purpose. It passes over a cluster that a restore has
 /// replaced.
 ///
@@ -213,7 +223,10 @@ pub async fn connect(nodes: &Nodes, purpose: Purpose) -> Result<Connection, CliE
     let mut empty_node = None;
     // A wrong address gets its error below.
     let replaced = match nodes.client() {
-        Ok(client) => client.replaced_addresses().await,
+        Ok(client) => match client.rival_address().await {
+            Some(address) => return Err(rivals(&address)),
+            None => client.replaced_addresses().await,
+        },
         Err(_) => Vec::new(),
     };
     for address in &replaced {

@@ -106,3 +106,24 @@ async fn a_gateway_whose_clock_is_ahead_finishes_a_cancellation() {
     let payments = secured.cluster.client.find_payment(HOSPITAL, BILL).await.expect("a list").value;
     assert!(payments[0].cancellations[0].confirmed, "{payments:?}");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn no_sandbox_plays_beside_a_scheme_that_has_started() {
+    let (folder, cluster) = crate::program::start_single_node().await;
+    let settings = folder.path().join("gateway.toml");
+    std::fs::write(&settings, "listen = '127.0.0.1:0'\nmonitor.listen = '127.0.0.1:0'").expect("written");
+    let sandbox = GatewayProcess::start(folder.path(), &cluster.address()).await;
+    let message = json!({
+        "infno": "9001", "msgid": format!("{HOSPITAL}202701050900000001"), "fixmedins_code": HOSPITAL,
+        "mdtrtarea_admvs": "410100", "input": {"signIn": {"opter_no": "123"}},
+    });
+    let sign_in = post("", &message.to_string());
+    sandbox.assert_response(sign_in.clone(), &[r#""infcode":0"#]).await;
+
+    record_key(&cluster, KEY).await;
+    sandbox.assert_response(sign_in, &[r#""infcode":-1"#, "upstream"]).await;
+    let config = crate::program::text(&settings);
+    for flags in [&["--listen", "127.0.0.1:0"][..], &["--config", config], &["--config", config, "--check"]] {
+        cluster.gongji([&["gateway"], flags].concat()).await.failed(2, "it is not one for tests");
+    }
+}

@@ -3,6 +3,10 @@
 //! The client asks each node for its cluster, once for each connection and before it sends anything else. Before its first call,
 //! it asks all its addresses. Nodes learn nothing from this, so a cluster that is restored for a rehearsal affects only the
 //! clients that have its address.
+//!
+//! A rehearsal's cluster beside the real one looks just like a successor beside an old cluster that has come back. So a restored
+//! cluster replaces another one only if that has no quorum when the client first meets the restored one. Otherwise the two are
+//! rivals, and the client uses neither for as long as it lives.
 
 use super::{Target, connect_apart};
 use crate::trust::Keyring;
@@ -10,7 +14,7 @@ use crate::unary::{unary, with_timeout};
 use futures::FutureExt;
 use futures::future::{BoxFuture, Shared, join_all};
 use proto::v1 as pb;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 use tokio::time::timeout;
@@ -22,6 +26,11 @@ const SURVEY_WAIT: Duration = Duration::from_secs(1);
 /// The timeout of such an answer. One that comes after the wait counts for later calls.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 pub(crate) const SERVER_INFO: &str = "/gongji.v1.Cluster/ServerInfo";
+
+const GET_RESTORE: &str = "/gongji.v1.Query/GetRestore";
+
+/// Questions to all addresses. It ends when all have answered, or after [`SURVEY_WAIT`].
+type Survey = Shared<BoxFuture<'static, ()>>;
 
 /// The cluster of a node. A node that is joining lacks the ledger's id, and a new one lacks both.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -50,32 +59,34 @@ impl Cluster {
     }
 }
 
+/// True if a node answers a linearizable read. All roles that send transactions may make this one.
+async fn has_quorum(channel: Channel) -> bool {
+    let request = with_timeout(pb::GetRestoreRequest::default(), ANSWER_TIMEOUT);
+    unary::<_, pb::GetRestoreResponse>(channel, GET_RESTORE, request).await.is_ok()
+}
+
 /// The clusters that a client has seen. All clients that are made from it share them.
 #[derive(Debug)]
 pub(crate) struct Succession {
     addresses: Vec<String>,
     keyring: Option<Keyring>,
-    /// It ends when all addresses have answered, or after [`SURVEY_WAIT`].
-    survey: OnceLock<Shared<BoxFuture<'static, ()>>>,
+    survey: OnceLock<Survey>,
     seen: Mutex<Seen>,
 }
 
 #[derive(Debug, Default)]
 struct Seen {
-    restored: BTreeSet<Cluster>,
+    /// The restored clusters, each with the search for its rival.
+    restored: BTreeMap<Cluster, Survey>,
+    /// The address of a node that had a quorum although its cluster was restored elsewhere.
+    rival: Option<String>,
     /// The answers to the survey.
     by_address: BTreeMap<String, Cluster>,
 }
 
 impl Seen {
-    fn note(&mut self, cluster: &Cluster) {
-        if cluster.is_restored() {
-            self.restored.insert(cluster.clone());
-        }
-    }
-
     fn is_replaced(&self, cluster: &Cluster) -> bool {
-        self.restored.iter().any(|restored| restored.replaces(cluster))
+        self.restored.keys().any(|restored| restored.replaces(cluster))
     }
 }
 
@@ -93,25 +104,49 @@ impl Succession {
         self.seen.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Asks all addresses for their clusters, unless that was done before.
-    async fn survey(self: &Arc<Self>) {
-        if self.addresses.len() == 1 {
-            return;
-        }
-        let start = || {
-            let ask = |address: &String| tokio::spawn(self.clone().survey_one(address.clone()));
-            timeout(SURVEY_WAIT, join_all(self.addresses.iter().map(ask))).map(drop).boxed().shared()
-        };
-        self.survey.get_or_init(start).clone().await;
+    /// Starts to ask each address, unless there is only one.
+    fn ask_all(&self, ask: impl Fn(String, Channel) -> BoxFuture<'static, ()>) -> Survey {
+        let addresses = self.addresses.iter().filter(|_| self.addresses.len() > 1);
+        let questions = addresses.filter_map(|address| {
+            let channel = connect_apart(address, self.keyring.as_ref()).ok()?;
+            Some(tokio::spawn(timeout(ANSWER_TIMEOUT, ask(address.clone(), channel))))
+        });
+        timeout(SURVEY_WAIT, join_all(questions)).map(drop).boxed().shared()
     }
 
-    async fn survey_one(self: Arc<Self>, address: String) {
-        let Ok(channel) = connect_apart(&address, self.keyring.as_ref()) else { return };
-        if let Ok(Ok(cluster)) = timeout(ANSWER_TIMEOUT, Cluster::ask(channel)).await {
-            let mut seen = self.seen();
-            seen.note(&cluster);
-            seen.by_address.insert(address, cluster);
+    /// Asks all addresses for their clusters, unless that was done before.
+    async fn survey(self: &Arc<Self>) {
+        let start = || self.ask_all(|address, channel| self.clone().survey_one(address, channel).boxed());
+        self.survey.get_or_init(start).clone().await;
+        self.wait_for_rivals().await;
+    }
+
+    async fn survey_one(self: Arc<Self>, address: String, channel: Channel) {
+        if let Ok(cluster) = Cluster::ask(channel).await {
+            self.note(&cluster);
+            self.seen().by_address.insert(address, cluster);
         }
+    }
+
+    /// Remembers a restored cluster, and starts the search for its rival.
+    fn note(self: &Arc<Self>, cluster: &Cluster) {
+        if cluster.is_restored() {
+            let ask =
+                |address, channel| self.clone().note_if_rival(cluster.clone(), address, channel).boxed();
+            self.seen().restored.entry(cluster.clone()).or_insert_with(|| self.ask_all(ask));
+        }
+    }
+
+    async fn note_if_rival(self: Arc<Self>, restored: Cluster, address: String, channel: Channel) {
+        let cluster = Cluster::ask(channel.clone()).await;
+        if cluster.is_ok_and(|cluster| restored.replaces(&cluster)) && has_quorum(channel).await {
+            self.seen().rival = Some(address);
+        }
+    }
+
+    async fn wait_for_rivals(&self) {
+        let searches: Vec<Survey> = self.seen().restored.values().cloned().collect();
+        join_all(searches).await;
     }
 
     /// Returns the cluster of a node, unless a restore has replaced it. Nothing else may be sent to the node before.
@@ -130,7 +165,8 @@ impl Succession {
             Err(status) if status.code() == Code::Unimplemented => Cluster::default(),
             answer => answer?,
         };
-        self.seen().note(&cluster);
+        self.note(&cluster);
+        self.wait_for_rivals().await;
         let cluster = Arc::new(cluster);
         // A node may join a cluster while the connection lasts.
         if !cluster.ledger.is_empty() {
@@ -139,14 +175,25 @@ impl Succession {
         Ok(cluster)
     }
 
-    /// Fails if a restore has replaced a cluster. Streams call this for each message.
+    /// Fails if a restore has replaced a cluster, or if there are rivals. Streams call this for each message.
     pub(crate) fn check(&self, cluster: &Cluster) -> Result<(), Status> {
+        if self.seen().rival.is_some() {
+            return Err(Status::unavailable(
+                "both a cluster and a restored copy of it are running: remove the address of a rehearsal, or stop the old cluster, and restart this program",
+            ));
+        }
         if self.seen().is_replaced(cluster) {
             return Err(Status::unavailable(
                 "the node belongs to a cluster that a restore has replaced: stop that node",
             ));
         }
         Ok(())
+    }
+
+    /// The address of a cluster that works beside a restored copy of it.
+    pub(crate) async fn rival_address(self: &Arc<Self>) -> Option<String> {
+        self.survey().await;
+        self.seen().rival.clone()
     }
 
     /// The addresses whose nodes belong to a cluster that a restore has replaced.
