@@ -301,7 +301,10 @@ impl Monitor {
         let routes = Router::new()
             .route("/metrics", metrics)
             .route("/livez", get(async || "ok\n"))
-            .route("/readyz", readiness);
+            .route("/readyz", readiness)
+            .fallback(async |address: axum::http::Uri| {
+                (StatusCode::NOT_FOUND, runtime::removed::step(address.path()).unwrap_or_default())
+            });
         // The server tries again after every error.
         _ = axum::serve(listener, routes).await;
     }

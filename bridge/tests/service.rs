@@ -105,6 +105,8 @@ async fn a_bridge_without_its_database_is_alive_and_not_ready_and_logs_in_englis
             .await;
 
     assert!(bridge.get("/livez").await.contains(" 200 "));
+    let response = bridge.get("/healthz").await;
+    assert!(response.contains(" 404 ") && response.contains("/readyz"), "{response}");
     let response = bridge.get("/readyz").await;
     assert!(response.contains(" 503 ") && response.contains("the database does not work"), "{response}");
     crate::until("a warning", async || bridge.server.stderr().contains("no answer within 1 s; trying again"))

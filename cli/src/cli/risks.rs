@@ -38,7 +38,12 @@ pub async fn run(args: RisksArgs) -> Result<Exit, CliError> {
     let month = node::wire::format_month(args.month);
     let report = Rankings::read(&client, args.month, args.rows.into()).await?;
     if args.output == Output::Json {
-        show::line(serde_json::json!({"aid": report.to_json()}));
+        let mut json = serde_json::json!({"aid": report.to_json()});
+        // A script would take a missing list for a month without findings. It fails at a text.
+        for field in ["risks", "clusters", "total"] {
+            json[field] = i18n::in_english(|| runtime::removed::step(&format!(".{field}"))).into();
+        }
+        show::line(json);
         return Ok(Exit::Done);
     }
 

@@ -30,6 +30,7 @@ mod person;
 mod program;
 mod rankings;
 mod reenter;
+mod removed;
 mod restore;
 mod send;
 #[path = "../../../node/tests/in_process/single_node.rs"]

@@ -1,7 +1,8 @@
 //! Parses the command line, and shows its help and its usage errors in the language of the user. clap writes only English.
 
-use crate::log;
+use crate::{CliError, log, removed};
 use clap::builder::{StyledStr, Styles};
+use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Arg, Command, FromArgMatches};
 use i18n::relayed::CLAP;
 use i18n::{chinese, is_chinese, tr};
@@ -25,7 +26,6 @@ pub fn parse<T: FromArgMatches>(command: Command) -> T {
 
 /// Clap suggests every command that begins alike, with the most similar one last.
 fn with_best_suggestion(mut error: clap::Error) -> clap::Error {
-    use clap::error::{ContextKind, ContextValue};
     if let Some(ContextValue::Strings(names)) = error.get(ContextKind::SuggestedSubcommand) {
         let best = names.last().cloned().into_iter().collect();
         error.insert(ContextKind::SuggestedSubcommand, ContextValue::Strings(best));
@@ -33,8 +33,24 @@ fn with_best_suggestion(mut error: clap::Error) -> clap::Error {
     error
 }
 
+/// The error for a flag or a choice that was removed. Clap would suggest one that is spelled alike, and means something else.
+fn removal(error: &clap::Error) -> Option<CliError> {
+    let name = match error.kind() {
+        ErrorKind::UnknownArgument => {
+            Some(error.get(ContextKind::InvalidArg)?.to_string()).filter(|name| name.starts_with("--"))?
+        }
+        ErrorKind::InvalidValue => error.get(ContextKind::InvalidValue)?.to_string(),
+        _ => return None,
+    };
+    Some(CliError::usage(removed::step(&name)?).next(tr!("CHANGELOG.md has the steps of each version")))
+}
+
 /// Prints the help or the usage error, and ends the process.
 fn exit_with(error: &clap::Error) -> ! {
+    if let Some(error) = removal(error) {
+        log::write_line(&error.to_string());
+        std::process::exit(error.exit.into());
+    }
     if !is_chinese() {
         error.exit();
     }

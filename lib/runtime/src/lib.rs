@@ -5,6 +5,7 @@
 //! * [`log`] writes the log, and [`mask`] takes ids of persons and keys out of texts.
 //! * [`monitor`] has what the ports for health checks and metrics share.
 //! * [`help`] parses the command line, with help and errors in the language of the user.
+//! * [`removed`] has the names that a release has removed, with their successors.
 //! * [`text`] decodes the files that people have saved.
 //! * [`require_owner`] refuses to write into the folder of another user.
 //!
@@ -16,6 +17,7 @@ pub mod log;
 pub mod mask;
 pub mod monitor;
 mod owner;
+pub mod removed;
 pub mod settings;
 pub mod text;
 

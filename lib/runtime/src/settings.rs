@@ -6,6 +6,7 @@
 mod syntax;
 pub mod value;
 
+use crate::removed;
 use crate::text::read_to_string;
 use crate::{CliError, Exit};
 use i18n::tr;
@@ -85,9 +86,10 @@ impl SettingsFile {
 
     /// Creates the error for a key that does not exist. It names the key that was probably meant, or else all keys.
     pub fn unknown_key(&self, line: usize, name: &str, suggestion: Option<&str>, known: &[&str]) -> CliError {
-        self.error(line, tr!("{name}: no such key", name)).because(match suggestion {
-            Some(right) => tr!("did you mean {right}?", right),
-            None => tr!("the keys are {}", known.join(", ")),
+        self.error(line, tr!("{name}: no such key", name)).because(match (removed::step(name), suggestion) {
+            (Some(step), _) => step,
+            (None, Some(right)) => tr!("did you mean {right}?", right),
+            (None, None) => tr!("the keys are {}", known.join(", ")),
         })
     }
 }
@@ -171,6 +173,7 @@ mod tests {
             ("timeout = 10", "write a duration"),
             ("size = 'SECRET'", "write a size"),
             ("timout = '1s'", "timout: no such key: did you mean timeout?"),
+            ("lag_seconds = 3", "lag_seconds: no such key: lag_seconds was removed: use max_lag"),
             ("xyz = 'SECRET'", "xyz: no such key: the keys are signature, key"),
             ("[second]", "needs the key signature"),
         ] {
