@@ -20,6 +20,8 @@ using System.Threading;
 
 public enum Outcome {
     Done,
+    /// It has applied for quota, which the donor's province funds or declines. Do not apply again.
+    Pending,
     /// A rule forbids it. Nothing has changed.
     Refused,
     /// It was done, and reversed later.
@@ -47,6 +49,7 @@ public class Answer {
             if (Status != 200) return IsFinal("") ? Outcome.Wrong : Outcome.Unknown;
             switch (Field("outcome")) {
                 case "OUTCOME_DONE": return Outcome.Done;
+                case "OUTCOME_PENDING": return Outcome.Pending;
                 case "OUTCOME_REFUSED": return Outcome.Refused;
                 case "OUTCOME_REVERSED": return Outcome.Reversed;
                 default: return Outcome.Unknown;
@@ -69,11 +72,14 @@ public class Answer {
 public class Gongji {
     readonly string[] addresses;
     readonly X509Certificate2 client;
+    readonly string fingerprint;
     /// The node that is asked first. It changes only when this node fails.
     volatile int preferred;
 
     /// Takes the addresses of one or more nodes, "https://a:7701,https://b:7701", and the folder of the certificates.
-    public Gongji(string addresses, string certs) {
+    /// If you compute the ids of persons, give the fingerprint of your key, so that the ledger refuses a wrong one.
+    public Gongji(string addresses, string certs, string fingerprint = null) {
+        this.fingerprint = fingerprint;
         this.addresses = addresses.Split(',');
         if (certs == null) return;
         ServicePointManager.SecurityProtocol = SecurityProtocolType.Tls12;
@@ -81,13 +87,13 @@ public class Gongji {
     }
 
     /// Sends a transaction until its outcome is known, for two minutes at most.
-    public Answer Submit(string text) { return Ask("/v1/transactions", text, "\"outcome\":\""); }
+    public Answer Submit(string text) { return Ask("/v2/transactions", text, "\"outcome\":\""); }
 
     /// Reads something.
     public Answer Get(string path) { return Ask(path, null, ""); }
 
     /// Returns a new request id.
-    public string NewId() { return Ask("/v1/request-id", null, "\"request_id\":\"").Field("request_id"); }
+    public string NewId() { return Ask("/v2/request-id", null, "\"request_id\":\"").Field("request_id"); }
 
     /// Sends the same request to one node after the other, until there is a final answer with this word.
     Answer Ask(string path, string text, string word) {
@@ -96,6 +102,7 @@ public class Gongji {
             var address = addresses[node];
             var request = (HttpWebRequest)WebRequest.Create(address + path);
             if (client != null) request.ClientCertificates.Add(client);
+            if (fingerprint != null) request.Headers["gongji-key-fingerprint"] = fingerprint;
             var answer = Send(request, text);
             if (answer.IsFinal(word)) return answer;
             preferred = node = (node + 1) % addresses.Length;
@@ -159,7 +166,7 @@ public class Gongji {
 
         // 5. Compare a day with your own books.
         var day = DateTime.UtcNow.AddHours(8).ToString("yyyy-MM-dd");
-        answer = ledger.Get("/v1/institutions/" + hospital + "/days/" + day);
+        answer = ledger.Get("/v2/institutions/" + hospital + "/days/" + day);
         Console.WriteLine("day: " + answer.Text.Substring(answer.Text.IndexOf("\"totals\"")));
     }
 }

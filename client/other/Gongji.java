@@ -24,6 +24,8 @@ import javax.net.ssl.*;
 public class Gongji {
     public enum Outcome {
         DONE,
+        /** It has applied for quota, which the donor's province funds or declines. Do not apply again. */
+        PENDING,
         /** A rule forbids it. Nothing has changed. */
         REFUSED,
         /** It was done, and reversed later. */
@@ -50,6 +52,7 @@ public class Gongji {
             if (status != 200) return isFinal("") ? Outcome.WRONG : Outcome.UNKNOWN;
             switch (field("outcome")) {
                 case "OUTCOME_DONE": return Outcome.DONE;
+                case "OUTCOME_PENDING": return Outcome.PENDING;
                 case "OUTCOME_REFUSED": return Outcome.REFUSED;
                 case "OUTCOME_REVERSED": return Outcome.REVERSED;
                 default: return Outcome.UNKNOWN;
@@ -71,18 +74,23 @@ public class Gongji {
 
     private final String[] addresses;
     private final SSLSocketFactory tls;
+    private final Map<String, String> headers = new HashMap<>();
     /** The node that is asked first. It changes only when this node fails. */
     private volatile int preferred;
 
-    /** Takes the addresses of one or more nodes, "https://a:7701,https://b:7701", and the folder of certificates. */
-    public Gongji(String addresses, String certs) throws IOException, GeneralSecurityException {
+    /**
+     * Takes the addresses of one or more nodes, "https://a:7701,https://b:7701", and the folder of certificates.
+     * If you compute the ids of persons, give the fingerprint of your key, so that the ledger refuses a wrong one. Else give null.
+     */
+    public Gongji(String addresses, String certs, String fingerprint) throws IOException, GeneralSecurityException {
+        if (fingerprint != null) headers.put("gongji-key-fingerprint", fingerprint);
         this.addresses = addresses.split(",");
         this.tls = certs == null ? null : certificates(Paths.get(certs));
     }
 
     /** Sends a transaction until its outcome is known, for two minutes at most. */
     public Answer submit(String text) throws InterruptedException {
-        return ask("/v1/transactions", text, "\"outcome\":\"");
+        return ask("/v2/transactions", text, "\"outcome\":\"");
     }
 
     public Answer get(String path) throws InterruptedException {
@@ -91,7 +99,7 @@ public class Gongji {
 
     /** Returns a new request id. */
     public String newId() throws InterruptedException {
-        return ask("/v1/request-id", null, "\"request_id\":\"").field("request_id");
+        return ask("/v2/request-id", null, "\"request_id\":\"").field("request_id");
     }
 
     /** Sends the same request to one node after the other, until there is a final answer with this word. */
@@ -99,7 +107,7 @@ public class Gongji {
         long end = System.nanoTime() + 120_000_000_000L;
         for (int tries = 0, node = preferred; ; tries++) {
             String address = addresses[node];
-            Answer answer = send(address + path, text, new HashMap<>(), tls);
+            Answer answer = send(address + path, text, headers, tls);
             if (answer.isFinal(word)) return answer;
             preferred = node = (node + 1) % addresses.length;
             if (System.nanoTime() > end) return answer;
@@ -166,7 +174,7 @@ public class Gongji {
     }
 
     public static void main(String[] arguments) throws Exception {
-        Gongji ledger = new Gongji(arguments[0], System.getenv("GONGJI_CERTS"));
+        Gongji ledger = new Gongji(arguments[0], System.getenv("GONGJI_CERTS"), null);
         String patient = arguments[1], hospital = arguments[2], bill = ledger.newId();
 
         // 1. Ask relatives to pay a bill. The patient pays the rest at the counter.
@@ -190,7 +198,7 @@ public class Gongji {
         System.out.println("cancel: " + answer.outcome());
 
         // 5. Compare a day with your own books.
-        answer = ledger.get("/v1/institutions/" + hospital + "/days/" + LocalDate.now(ZoneOffset.ofHours(8)));
+        answer = ledger.get("/v2/institutions/" + hospital + "/days/" + LocalDate.now(ZoneOffset.ofHours(8)));
         System.out.println("day: " + answer.text.substring(answer.text.indexOf("\"totals\"")));
     }
 }

@@ -20,6 +20,7 @@ uses SysUtils;
 type
   TOutcome = (
     Done,
+    Pending,   { It has applied for quota, which the donor's province funds or declines. Do not apply again. }
     Refused,   { A rule forbids it. Nothing has changed. }
     Reversed,  { It was done, and reversed later. }
     Unknown,   { It may have been done, or may still be done. Send the same text again later. }
@@ -34,6 +35,8 @@ type
 var
   { The addresses of one or more nodes, such as 'https://localhost:7701'. }
   Nodes: TStringArray;
+  { If you compute the ids of persons, set the fingerprint of your key, so that the ledger refuses a wrong one. }
+  Fingerprint: string;
 
 { Sends the same request to one node after the other, for two minutes at most, until there is a final answer with
   this word. One without it comes from a firewall or a proxy. }
@@ -80,6 +83,7 @@ begin
     200:
       case Field(Answer, 'outcome') of
         'OUTCOME_DONE': Result := Done;
+        'OUTCOME_PENDING': Result := Pending;
         'OUTCOME_REFUSED': Result := Refused;
         'OUTCOME_REVERSED': Result := Reversed;
       end;
@@ -136,11 +140,13 @@ var
   Stop: TDateTime;
   Tries: Integer = 0;
   Node: Integer;
+  Headers: TStringArray = nil;
 begin
+  if Fingerprint <> '' then Headers := ['gongji-key-fingerprint', Fingerprint];
   Node := Preferred mod Length(Nodes);
   Stop := IncMinute(Now, 2);
   repeat
-    Result := Send(Nodes[Node] + Path, Text, []);
+    Result := Send(Nodes[Node] + Path, Text, Headers);
     if (Result.Status = 200) and ((Word = '') or (Pos(Word, Result.Text) > 0)) then Exit;
     if Outcome(Result) = Wrong then Exit;
     Node := (Node + 1) mod Length(Nodes);
@@ -154,12 +160,12 @@ end;
 
 function Submit(const Text: string): TAnswer;
 begin
-  Result := Ask('/v1/transactions', Text, '"outcome":"');
+  Result := Ask('/v2/transactions', Text, '"outcome":"');
 end;
 
 function NewId: string;
 begin
-  Result := Field(Ask('/v1/request-id', '', '"request_id":"'), 'request_id');
+  Result := Field(Ask('/v2/request-id', '', '"request_id":"'), 'request_id');
 end;
 
 procedure Samples(const Addresses, Patient, Hospital: string);
@@ -198,7 +204,7 @@ begin
   WriteLn('cancel: ', Outcome(Submit(Revision(3, '0.00', True))));
 
   { 5. Compare a day with your own books. The clock of this computer shows Chinese time. }
-  Answer := Ask('/v1/institutions/' + Hospital + '/days/' + FormatDateTime('yyyy-mm-dd', Now));
+  Answer := Ask('/v2/institutions/' + Hospital + '/days/' + FormatDateTime('yyyy-mm-dd', Now));
   WriteLn('day: ', Copy(Answer.Text, Pos('"totals"', Answer.Text), MaxInt));
 end;
 

@@ -11,6 +11,7 @@ import datetime, http.client, json, os, re, ssl, sys, time, urllib.error, urllib
 
 # The outcomes of a transaction.
 DONE = "done"
+PENDING = "pending"    # It has applied for quota, which the donor's province funds or declines. Do not apply again.
 REFUSED = "refused"    # A rule forbids it. Nothing has changed.
 REVERSED = "reversed"  # It was done, and reversed later.
 UNKNOWN = "unknown"    # It may have been done, or may still be done. Send the same text again later.
@@ -30,7 +31,7 @@ def outcome(status, answer):
     if status != 200:
         return WRONG if is_final(status, answer) else UNKNOWN
     name = re.search('"outcome":"([A-Z_]*)"', answer)
-    names = {"OUTCOME_DONE": DONE, "OUTCOME_REFUSED": REFUSED, "OUTCOME_REVERSED": REVERSED}
+    names = {"OUTCOME_DONE": DONE, "OUTCOME_PENDING": PENDING, "OUTCOME_REFUSED": REFUSED, "OUTCOME_REVERSED": REVERSED}
     return names.get(name and name.group(1), UNKNOWN)
 
 
@@ -52,8 +53,12 @@ def send(url, text=None, headers={}, tls=None):
 
 
 class Ledger:
-    def __init__(self, addresses, certs=None):
-        """Takes the addresses of one or more nodes: "https://a:7701,https://b:7701"."""
+    def __init__(self, addresses, certs=None, fingerprint=None):
+        """Takes the addresses of one or more nodes: "https://a:7701,https://b:7701".
+
+        If you compute the ids of persons, give the fingerprint of your key, so that the ledger refuses a wrong one.
+        """
+        self.headers = {"gongji-key-fingerprint": fingerprint} if fingerprint else {}
         self.addresses = addresses.split(",")
         self.preferred = 0  # The node that is asked first. It changes only when this node fails.
         self.patience = 120  # seconds
@@ -67,7 +72,7 @@ class Ledger:
         end, tries, node = time.monotonic() + self.patience, 0, self.preferred
         while True:
             address = self.addresses[node]
-            status, answer = send(address + path, text, tls=self.tls)
+            status, answer = send(address + path, text, self.headers, self.tls)
             if is_final(status, answer, word):
                 return status, answer
             self.preferred = node = (node + 1) % len(self.addresses)
@@ -79,7 +84,7 @@ class Ledger:
 
     def submit(self, text):
         """Sends a transaction. Returns its outcome and the answer."""
-        status, answer = self.ask("/v1/transactions", text, '"outcome":"')
+        status, answer = self.ask("/v2/transactions", text, '"outcome":"')
         return outcome(status, answer), answer
 
     def get(self, path, word="{"):
@@ -90,7 +95,7 @@ class Ledger:
         return json.loads(answer)
 
     def new_id(self):
-        return self.get("/v1/request-id", '"request_id":"')["request_id"]
+        return self.get("/v2/request-id", '"request_id":"')["request_id"]
 
 
 def samples(ledger, patient, hospital):
@@ -121,7 +126,7 @@ def samples(ledger, patient, hospital):
 
     # 5. Compare a day with your own books.
     today = datetime.datetime.now(datetime.timezone(datetime.timedelta(hours=8))).date()
-    for total in ledger.get(f"/v1/institutions/{hospital}/days/{today}")["totals"]:
+    for total in ledger.get(f"/v2/institutions/{hospital}/days/{today}")["totals"]:
         print("day:", "refunds" if total["is_refund"] else "payments", total["count"], total["parts"]["amount"])
 
 

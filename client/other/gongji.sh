@@ -6,9 +6,11 @@
 #     sh gongji.sh https://localhost:7701 PATIENT HOSPITAL
 #
 # Several nodes may stand in quotes, with spaces. The folder in GONGJI_CERTS has ca.crt, client.crt and client.key.
+# If you compute the ids of persons, set $fingerprint to that of your key, so that the ledger refuses a wrong one.
 
 # Says what an answer to a transaction means. Only status 200 is a decision.
 #   done      It is done, for good.
+#   pending   It has applied for quota, which the donor's province funds or declines. Do not apply again.
 #   refused   A rule forbids it. Nothing has changed.
 #   reversed  It was done, and reversed later.
 #   unknown   It may have been done, or may still be done. Send the same text again later.
@@ -16,6 +18,7 @@
 outcome() { # STATUS ANSWER
   case $1:$2 in
     200:*'"outcome":"OUTCOME_DONE"'*) echo done ;;
+    200:*'"outcome":"OUTCOME_PENDING"'*) echo pending ;;
     200:*'"outcome":"OUTCOME_REFUSED"'*) echo refused ;;
     200:*'"outcome":"OUTCOME_REVERSED"'*) echo reversed ;;
     400:*'"error":{'* | 401:*'"error":{'* | 403:*'"error":{'* | 404:*'"error":{'*) echo wrong ;;
@@ -31,6 +34,7 @@ ask() { # PATH [TEXT [WORD]]
   while :; do
     for node in $nodes; do
       status=$(curl --silent --show-error --max-time 20 --output "$file" --write-out '%{http_code}' ${2:+--data "$2"} \
+        ${fingerprint:+--header "gongji-key-fingerprint: $fingerprint"} \
         ${GONGJI_CERTS:+--cacert "$GONGJI_CERTS/ca.crt" --cert "$GONGJI_CERTS/client.crt"} \
         ${GONGJI_CERTS:+--key "$GONGJI_CERTS/client.key"} "$node$1") || status=0
       answer=$(cat "$file")
@@ -51,7 +55,7 @@ ask() { # PATH [TEXT [WORD]]
 
 # Sends a transaction. Its outcome stands in $outcome, and the answer in $answer.
 submit() { # TEXT
-  ask /v1/transactions "$1" '"outcome":"'
+  ask /v2/transactions "$1" '"outcome":"'
   outcome=$(outcome "$status" "$answer")
 }
 
@@ -61,7 +65,7 @@ field() { # NAME
 }
 
 new_id() {
-  ask /v1/request-id '' '"request_id":"'
+  ask /v2/request-id '' '"request_id":"'
   field request_id
 }
 
@@ -94,7 +98,7 @@ samples() { # PATIENT HOSPITAL
   echo "cancel: $outcome"
 
   # 5. Compare a day with your own books.
-  ask "/v1/institutions/$hospital/days/$(TZ=UTC-8 date +%F)"
+  ask "/v2/institutions/$hospital/days/$(TZ=UTC-8 date +%F)"
   echo "day: $(echo "$answer" | grep -o '"totals":.*')"
 }
 

@@ -6,7 +6,8 @@ using System.Text;
 /// Sends the lines of its input with client/other/Gongji.cs, for judge.py.
 class Driver {
     static void Main(string[] arguments) {
-        var ledger = new Gongji(arguments[0], Environment.GetEnvironmentVariable("GONGJI_CERTS"));
+        var ledger = new Gongji(arguments[0], Environment.GetEnvironmentVariable("GONGJI_CERTS"),
+            Environment.GetEnvironmentVariable("FINGERPRINT"));
         for (string line; (line = Console.ReadLine()) != null; ) {
             if (arguments.Length == 1) {
                 Console.WriteLine(ledger.Submit(line).Outcome);

@@ -6,7 +6,7 @@ import java.util.*;
 /** Sends the lines of its input with client/other/Gongji.java, for judge.py. */
 public class Driver {
     public static void main(String[] arguments) throws Exception {
-        Gongji ledger = new Gongji(arguments[0], System.getenv("GONGJI_CERTS"));
+        Gongji ledger = new Gongji(arguments[0], System.getenv("GONGJI_CERTS"), System.getenv("FINGERPRINT"));
         for (Scanner lines = new Scanner(System.in, "UTF-8"); lines.hasNextLine(); ) {
             String line = lines.nextLine();
             if (arguments.length == 1) {

@@ -28,6 +28,7 @@ begin
     Exit;
   end;
   Nodes := string(ParamStr(1)).Split(',');
+  Fingerprint := GetEnvironmentVariable('FINGERPRINT');
   while not Eof do
   begin
     ReadLn(Line);

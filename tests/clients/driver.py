@@ -4,7 +4,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).parents[2] / "client/other"))
 import gongji
 
 address, hospital = sys.argv[1], sys.argv[2] if len(sys.argv) == 3 else None
-ledger = gongji.Ledger(address, os.environ.get("GONGJI_CERTS"))
+ledger = gongji.Ledger(address, os.environ.get("GONGJI_CERTS"), os.environ.get("FINGERPRINT"))
 for line in map(str.strip, sys.stdin):
     if hospital:  # A message for the gateway, signed with x-ca.
         second = str(int(time.time()))

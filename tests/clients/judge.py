@@ -20,6 +20,7 @@ FOLDER = tempfile.TemporaryDirectory(prefix="gongji-clients-")
 OUT = FOLDER.name
 HOSPITAL = "H41010000001"
 BILLS = 20
+FINGERPRINT = "0123abcd"
 
 # The program that a language needs, its Debian packages, the commands that build its programs, the program with the
 # samples, the driver, and the hospital that uses the gateway.
@@ -56,6 +57,7 @@ class Door(http.server.ThreadingHTTPServer):
         tls.load_cert_chain(f"{certs}/32000001/node.crt", f"{certs}/32000001/node.key")
         self.socket = tls.wrap_socket(self.socket, server_side=True, do_handshake_on_connect=False)
         self.reply, self.url = reply, f"https://localhost:{self.server_port}"
+        self.heads = set()  # The path and the key's fingerprint of each request.
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     def handle_error(self, request, address):
@@ -67,6 +69,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     def do_GET(self):
         text = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
+        self.server.heads.add((self.path, self.headers.get("gongji-key-fingerprint")))
         status, answer, part = self.server.reply(self.path, text or None)
         self.close_connection = part < 1
         if part > 0:
@@ -90,10 +93,10 @@ def log(language):
 class Driver:
     """The driver of a language. It answers each line with a line."""
 
-    def __init__(self, language, *arguments):
+    def __init__(self, language, *arguments, **variables):
         command = [*language.driver, *arguments]
         self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log(language),
-                                        encoding="utf-8")
+                                        encoding="utf-8", env=os.environ | variables)
 
     def ask(self, line):
         self.process.stdin.write(line + "\n")
@@ -123,7 +126,8 @@ def check_meanings(language, certs):
         part = 0 if vector["status"] == 0 else 0.6 if vector.get("cut") else 1
         return vector["status"], answer.encode(vector.get("encoding", "utf-8")), part
 
-    with Driver(language, Door(certs, reply).url) as driver:
+    door = Door(certs, reply)
+    with Driver(language, door.url) as driver:
         for number, vector in enumerate(vectors):
             text = json.dumps({"number": number})
             found, times = driver.ask(text).lower(), seen[text]
@@ -131,21 +135,29 @@ def check_meanings(language, certs):
             if vector["outcome"] == "ask again":
                 right = found == "done" and times > 1
             assert right, f"{found!r} after {times} requests for {vector}"
+    assert door.heads == {("/v2/transactions", None)}, door.heads
 
 
 def check_memory(name, language, certs):
-    """Once a node has failed, the client begins with the one that has answered."""
-    failed = set()
+    """After 503, the client tries the next node, and stays with the one that has answered. Each gets its fingerprint."""
+    asked = []
 
-    def fail(_, text):
-        failed.add(text)
-        return 503, '{"error":{"code":503}}', 1
+    def node(number):
+        def reply(_, text):
+            asked.append(number)
+            if number in json.loads(text)["down"]:
+                return 503, '{"error":{"code":503}}', 1
+            return 200, '{"result":{"outcome":"OUTCOME_DONE"}}', 1
+        return Door(certs, reply)
 
-    doors = [Door(certs, fail), Door(certs, lambda *_: (200, '{"result":{"outcome":"OUTCOME_DONE"}}', 1))]
-    texts = [json.dumps({"number": number}) for number in range(3)]
-    with Driver(language, (" " if name == "shell" else ",").join(door.url for door in doors)) as driver:
-        assert [driver.ask(text).lower() for text in texts] == ["done"] * 3
-    assert failed == {texts[0]}, f"the node that fails has got {failed}"
+    doors = [node(number) for number in range(3)]
+    addresses = (" " if name == "shell" else ",").join(door.url for door in doors)
+    with Driver(language, addresses, FINGERPRINT=FINGERPRINT) as driver:
+        for down, expected in [([0, 1], [0, 1, 2]), ([], [2]), ([2], [2, 0]), ([], [0])]:
+            asked.clear()
+            assert driver.ask(json.dumps({"down": down})).lower() == "done"
+            assert asked == expected, f"while {down} are down, it has asked {asked}"
+    assert all(door.heads == {("/v2/transactions", FINGERPRINT)} for door in doors), [door.heads for door in doors]
 
 
 def check_bills(name, language, ledger, patient, father, url):
@@ -276,7 +288,7 @@ def main():
             expected = check_bills(name, language, ledger, patient, father, proxy.url)
             standing = collections.defaultdict(list)
             for day in {first_day, str(china_time().date())}:
-                for row in ledger.get(f"/v1/institutions/{HOSPITAL}/days/{day}")["rows"]:
+                for row in ledger.get(f"/v2/institutions/{HOSPITAL}/days/{day}")["rows"]:
                     if row["reference"].startswith(name + "-"):
                         standing[row["reference"]].append(row["parts"]["amount"])
             assert standing == expected, f"the ledger has {dict(standing)}, and not {expected}"

@@ -6,7 +6,7 @@ import { find } from '../server.js';
 import { day, donorOf, fen, money, second, short, t, word } from '../words.js';
 import { birthYearOf, maskOf } from './card.js';
 import { premiumName } from './premium.js';
-import { eventsOf, fieldsOf, particularsOf } from './steps.js';
+import { eventsOf, fieldsOf, isDone, particularsOf } from './steps.js';
 import { weServe, served } from './tasks.js';
 
 /** @typedef {import('./api.js').Item} Item */
@@ -60,13 +60,13 @@ function isReversed({ donor, beneficiary, kinship }) {
 
 /** @type {Explainer} */
 async function binding(fields, step, item) {
-  const isActive = eventsOf(step, 'relation_accepted').length > 0, isDone = step.result?.outcome === 'OUTCOME_DONE';
+  const isActive = eventsOf(step, 'relation_accepted').length > 0, isBound = isDone(step.result);
   // A forecast's ids are not those that the ledger will give.
-  const relation = { ...fields, relation: isDone ? eventsOf(step, 'relation_proposed')[0]?.relation : '' };
+  const relation = { ...fields, relation: isBound ? eventsOf(step, 'relation_proposed')[0]?.relation : '' };
   const enrolled = eventsOf(step, 'person_enrolled').map(one => ({ insurance: word('insurance', one.insurance), area: area(one.area),
     party: t(one.person === fields.donor ? 'fact.donor' : 'fact.beneficiary').toLowerCase() }));
   return {
-    ...about(item, relation), back: partyPage(fields), next: await quotaNext(relation, isDone && isActive),
+    ...about(item, relation), back: partyPage(fields), next: await quotaNext(relation, isBound && isActive),
     will: [isReversed(fields) && warning('will.bind.reversed'),
       t(isActive ? 'will.bind' : 'will.propose'), isActive && served.person === fields.beneficiary && t('will.bind.consent'),
       ...enrolled.map(values => t('will.enrol', values)),
@@ -80,7 +80,7 @@ async function binding(fields, step, item) {
 async function accepting(fields, step, item) {
   const relation = relationOf(item, fields.relation);
   return { ...about(item, relation), back: partyPage(relation), will: [t('will.bind'), t('will.bind.quota')], headline: t('did.bind'),
-    notes: [t('will.bind.quota')], next: await quotaNext(relation, step.result?.outcome === 'OUTCOME_DONE') };
+    notes: [t('will.bind.quota')], next: await quotaNext(relation, isDone(step.result)) };
 }
 
 /** @type {Explainer} */

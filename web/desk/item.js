@@ -12,7 +12,7 @@ import { clerkName } from './names.js';
 import { order, orders } from './orders.js';
 import { refusalWords } from './refusals.js';
 import { exactly, record, slip } from './slip.js';
-import { refusalOf } from './steps.js';
+import { isDone, refusalOf } from './steps.js';
 
 /** @typedef {import('./api.js').Item} Item */
 /** @typedef {import('./explain.js').Explanation} Explanation */
@@ -99,7 +99,7 @@ function headline(item, words) {
   const { state, steps, checker } = item, what = titleOf(item);
   if (state === 'applied' || state === 'declined') return answer(words.headline, '', state === 'applied' ? 'behind' : 'down');
   if (state === 'done') return answer(words.headline || t('item.done', { what }), '', words.isPending ? 'behind' : 'well');
-  const done = steps.filter(step => step.result?.outcome === 'OUTCOME_DONE').length;
+  const done = steps.filter(step => isDone(step.result)).length;
   const values = { what, done, count: steps.length, checker: checker && clerkName(checker), why: item.checker_note || reasons(item) };
   if (item.is_given_up) return answer(t('item.lost', values), t('item.lost.more'), 'behind');
   const isRefused = state === 'refused' || state === 'partly_done';

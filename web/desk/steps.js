@@ -13,8 +13,17 @@ export const fieldsOf = step => Object(step.transaction)[verbOf(step)];
 export const eventsOf = (step, kind) =>
   ((step.result || step.forecast)?.events || []).map(event => event[kind]).filter(Boolean);
 
+/** Whether the ledger has done a transaction, by its outcome. An application for quota is done, and its item says how it ends. */
+const IS_DONE = {
+  OUTCOME_DONE: true, OUTCOME_PENDING: true,
+  OUTCOME_REFUSED: false, OUTCOME_REVERSED: false, OUTCOME_MALFORMED: false, OUTCOME_UNKNOWN: false,
+};
+
+/** @type {(result?: Api.Result) => boolean} */
+export const isDone = result => Object(IS_DONE)[result?.outcome || ''] === true;
+
 /** @param {Step} step Its result, or else its forecast, if that is a refusal. */
-export const refusalOf = step => [step.result || step.forecast].find(one => one && one.outcome !== 'OUTCOME_DONE');
+export const refusalOf = step => [step.result || step.forecast].find(one => one && !isDone(one));
 
 /** @type {(item: import('./api.js').Item, id: string) => Partial<import('./api.js').Particulars>} Empty if its maker could not read the record. */
 export const particularsOf = (item, id) => item.particulars?.[id] || {};

@@ -8,6 +8,7 @@ import { plainForm } from './form.js';
 import { forget } from './kept.js';
 import { order } from './orders.js';
 import { reasonOf, refusalWords } from './refusals.js';
+import { isDone } from './steps.js';
 
 /** @typedef {import('./form.js').Values} Values */
 /**
@@ -30,7 +31,7 @@ async function check(work, values) {
   const item = await draft({ transactions: await work.transactions(values), note: values.note, references: work.references?.(values) })
     .catch(problem => Promise.reject(work.failed?.(problem) || problem));
   if (item.may.includes('send')) return item;
-  const forecast = item.steps.map(step => step.forecast).find(one => one && one.outcome !== 'OUTCOME_DONE') || /** @type {Api.Result} */ ({});
+  const forecast = item.steps.map(step => step.forecast).find(one => one && !isDone(one)) || /** @type {Api.Result} */ ({});
   throw work.refused?.(forecast, values, item.steps.find(step => step.forecast === forecast)?.transaction) || new Mistake(work.fieldOf?.[reasonOf(forecast)] || '', refusalWords(forecast));
 }
 

@@ -20,7 +20,7 @@ pub async fn submit(channel: Channel, request_id: RequestId, transaction: &v1::T
 
 async fn post(mut channel: Channel, body: String) -> Option<Value> {
     let body = Body::new(Full::new(Bytes::from(body)));
-    let request = http::Request::post("/v1/transactions").body(body).ok()?;
+    let request = http::Request::post("/v2/transactions").body(body).ok()?;
     poll_fn(|cx| channel.poll_ready(cx)).await.ok()?;
     let response = channel.call(request).await.ok()?;
     let is_decision = response.status() == http::StatusCode::OK;
@@ -36,11 +36,11 @@ fn read(request_id: RequestId, result: &Value) -> Option<Outcome> {
     let index = result["index"].as_str()?.parse().ok()?;
     let place = result["place"].as_u64()?.try_into().ok()?;
     let repeated = result["repeated"].as_bool()?;
-    match v1::Outcome::from_str_name(result["outcome"].as_str()?)? {
-        v1::Outcome::Done => {
-            Some(Outcome::Done(Receipt { request_id, index, place, repeated, events: Vec::new() }))
-        }
-        v1::Outcome::Refused => {
+    let receipt = Receipt { request_id, index, place, repeated, events: Vec::new() };
+    match result["outcome"].as_str()? {
+        "OUTCOME_DONE" | "OUTCOME_PENDING" => Some(Outcome::Done(receipt)),
+        "OUTCOME_REVERSED" => Some(Outcome::Reversed { receipt, by: result["reversed_by"].as_str()?.into() }),
+        "OUTCOME_REFUSED" => {
             let reason = Reason::from_str_name(result["reason"].as_str()?)?;
             let first = None;
             let reversed_by = None;

@@ -112,6 +112,7 @@ pub enum Raise<'a> {
     Offered(&'a pb::OfferMade),
     /// Nothing is frozen yet. The donor's province keeps the account in its own book, and funds or declines
     /// the application. [`Client::application`](crate::Client::application) and the feed have its answer.
+    /// Over HTTP, this is the outcome `OUTCOME_PENDING`.
     Applied(&'a pb::ApplicationMade),
 }
 

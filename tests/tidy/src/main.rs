@@ -1,6 +1,7 @@
 //! Checks the project's rules for its source code. Each test is named after its rule.
 
 mod imports;
+mod outcomes;
 
 use imports::Module;
 use std::collections::BTreeMap;

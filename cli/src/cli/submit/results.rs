@@ -192,6 +192,7 @@ fn outcome_fields(result: &Result<Outcome, Error>) -> Value {
             "outcome": "OUTCOME_REVERSED", "index": receipt.index.to_string(), "place": receipt.place,
             "repeated": receipt.repeated, "reversed_by": by,
         }),
+        // As in gRPC, an application for quota is done, and has its event. Only HTTP calls that OUTCOME_PENDING.
         Ok(Outcome::Done(receipt)) => {
             let events: Vec<Value> = receipt.events.iter().map(json::without_defaults).collect();
             json!({
