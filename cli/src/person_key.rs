@@ -1,8 +1,9 @@
 //! The file with the pseudonymisation key.
 
 use crate::cli_error::CliError;
-use client::Client;
+use client::{Client, Keeper};
 use gateway::{OddNumbers, PersonKey};
+use operator::show;
 use spreadsheet::read_error;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Write};
@@ -53,19 +54,44 @@ pub async fn check(key: &PersonKey, client: &Client) -> Result<(), CliError> {
     desk::key_check::fault_of(key, client).await?.map_or(Ok(()), |fault| Err(fault.into()))
 }
 
-/// Reads a key that is in use. Its length does not matter, because its holder cannot change it.
+/// Reads a key that is in use. A short one gets only a warning, because its holder cannot change it.
 pub fn read_key(path: &Path) -> Result<PersonKey, CliError> {
-    read_private(path).map(|file| file.key)
+    let file = read_private(path)?;
+    if file.is_short {
+        show::warning(tr!("{}; the national agency should change it: docs/persons.md", too_short(path)));
+    }
+    Ok(file.key)
+}
+
+/// Reads the first key whose fingerprint a ledger gets. It is in use if the ledger has persons, and else being chosen.
+pub async fn read_first_key(path: &Path, client: &Client) -> Result<PersonKey, CliError> {
+    if read_private(path)?.is_short && has_persons(client).await? {
+        read_key(path)
+    } else {
+        read_new_key(path)
+    }
+}
+
+async fn has_persons(client: &Client) -> Result<bool, CliError> {
+    for province in provinces::PROVINCES {
+        if client.account_totals(Keeper::Province(province.code.to_string())).await?.value.insured > 0 {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// Reads a key that is being chosen, and refuses one that could be guessed.
 pub fn read_new_key(path: &Path) -> Result<PersonKey, CliError> {
     let file = read_private(path)?;
-    if file.length < MIN_SAFE_KEY_LENGTH {
-        let message = tr!("the pseudonymisation key in {} is short enough to be guessed", path.display());
-        return Err(CliError::usage(message).next("gongji person new-key --out FILE"));
+    if file.is_short {
+        return Err(CliError::usage(too_short(path)).next("gongji person new-key --out FILE"));
     }
     Ok(file.key)
+}
+
+fn too_short(path: &Path) -> String {
+    tr!("the pseudonymisation key in {} is short enough to be guessed", path.display())
 }
 
 fn read_private(path: &Path) -> Result<KeyFile, CliError> {
@@ -82,8 +108,8 @@ pub struct KeyFile {
     pub key: PersonKey,
     /// True if the file's mode allows other users anything.
     pub is_open: bool,
-    /// The length of the key, in bytes.
-    length: usize,
+    /// True if the key could be guessed.
+    pub is_short: bool,
 }
 
 /// Reads a key, however safe it is. A byte order mark and white space around it are no part of it.
@@ -94,7 +120,11 @@ pub fn read(path: &Path) -> Result<KeyFile, String> {
         return Err(tr!("it is empty"));
     }
     let mode = fs::metadata(path).map_err(|error| error.to_string())?.permissions().mode();
-    Ok(KeyFile { key: PersonKey::new(text), is_open: mode & OTHERS_PERMISSIONS != 0, length: text.len() })
+    Ok(KeyFile {
+        key: PersonKey::new(text),
+        is_open: mode & OTHERS_PERMISSIONS != 0,
+        is_short: text.len() < MIN_SAFE_KEY_LENGTH,
+    })
 }
 
 /// Writes a key of 256 random bits into a new file, which only its owner can read.

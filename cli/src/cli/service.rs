@@ -49,13 +49,19 @@ async fn listen(address: SocketAddr, next: &str) -> Result<TcpListener, CliError
     })
 }
 
-/// Notes which key for persons a service has read, and warns if other users can read it, too.
+/// Notes which key for persons a service has read, and warns if it is short, or if other users can read it, too.
 pub fn report_person_key(key: &str, file: Option<&Path>, format: LogFormat) {
     match format {
         LogFormat::Json => tracing::info!(fingerprint = %key, "the pseudonymisation key is read"),
         LogFormat::Text => eprintln!("{}", tr!("the pseudonymisation key has the fingerprint {key}", key)),
     }
-    if file.and_then(|path| crate::person_key::read(path).ok()).is_some_and(|file| file.is_open) {
+    let Some(file) = file.and_then(|path| crate::person_key::read(path).ok()) else { return };
+    if file.is_short {
+        tracing::warn!(
+            "the pseudonymisation key is short enough to be guessed; the national agency should change it"
+        );
+    }
+    if file.is_open {
         tracing::warn!("the pseudonymisation key is open to other users; run chmod o= on its file");
     }
 }

@@ -1,7 +1,7 @@
 //! `gongji upgrade`: puts the rules of a new version into force once all nodes have it.
 
 use crate::cli_error::{CliError, Exit};
-use crate::person_key::read_key;
+use crate::person_key::read_first_key;
 use crate::scheme::key::{self, demand_done};
 use crate::scheme::start::has_money;
 use client::trust::Purpose;
@@ -68,7 +68,7 @@ async fn finalize(nodes: &Nodes, without: &[u64], key: Option<&Path>) -> Result<
     let nation = nodes.client()?.acting_as(Caller::National);
     let lacks_key = newest >= level::PERSON_KEYS && nation.person_keys().await?.value.fingerprints.is_empty();
     let key = match key {
-        Some(path) if lacks_key => Some(read_key(path)?),
+        Some(path) if lacks_key => Some(read_first_key(path, &nation).await?),
         None if lacks_key => {
             return Err(CliError::usage(tr!("the ledger does not know the pseudonymisation key yet"))
                 .next("gongji upgrade finalize --person-key FILE"));

@@ -1,7 +1,7 @@
 //! `gongji scheme key`: records the fingerprints of the pseudonymisation keys in the ledger.
 
 use crate::cli_error::{CliError, Exit};
-use crate::person_key::{read_key, read_new_key};
+use crate::person_key::{read_first_key, read_key, read_new_key};
 use client::{Caller, Client, Outcome};
 use gateway::PersonKey;
 use operator::connect::Nodes;
@@ -18,17 +18,24 @@ pub struct KeyArgs {
 }
 
 pub(super) async fn run(args: &KeyArgs) -> Result<Exit, CliError> {
-    let keys = args.keys.iter().map(|path| read_key(path)).collect::<Result<Vec<_>, _>>()?;
     let client = args.nodes.client()?.acting_as(Caller::National);
     let recorded = client.person_keys().await?.value.fingerprints;
+    let mut keys = Vec::new();
+    for path in &args.keys {
+        keys.push(if recorded.is_empty() && keys.is_empty() {
+            read_first_key(path, &client).await?
+        } else {
+            read_key(path)?
+        });
+    }
     // One wrong file would stop all aid in the country, so a change goes by way of two keys.
     if !recorded.is_empty() && !keys.iter().any(|key| recorded.contains(&key.fingerprint())) {
         return Err(CliError::new(Exit::Refused, tr!("the ledger has another pseudonymisation key"))
             .next(tr!("to change the key, first name both files: gongji scheme key OLD NEW")));
     }
-    // The first key may be in use already, however short it is.
-    for (path, key) in args.keys.iter().zip(&keys) {
-        if !recorded.is_empty() && !recorded.contains(&key.fingerprint()) {
+    // Each key but the very first is being chosen, unless the ledger has it.
+    for (path, key) in args.keys.iter().zip(&keys).skip(recorded.is_empty().into()) {
+        if !recorded.contains(&key.fingerprint()) {
             read_new_key(path)?;
         }
     }

@@ -3,7 +3,7 @@
 use super::Provinces;
 use super::key::{self, demand_done};
 use crate::cli_error::{CliError, Exit};
-use crate::person_key::{read_key, read_new_key};
+use crate::person_key::{read_first_key, read_key};
 use crate::remote::effective::EffectiveTime;
 use client::trust::Purpose;
 use client::{Caller, Client, Keeper, Prepared};
@@ -78,14 +78,15 @@ pub(super) async fn run(args: &StartArgs) -> Result<Exit, CliError> {
 async fn missing_key(client: &Client, path: Option<&Path>) -> Result<Option<PersonKey>, CliError> {
     let recorded = client.person_keys().await?.value;
     let is_missing = recorded.is_required && recorded.fingerprints.is_empty();
-    let read = if is_missing { read_new_key } else { read_key };
-    match path.map(read).transpose()? {
-        key @ Some(_) if is_missing => Ok(key),
+    match path {
+        Some(path) if is_missing => read_first_key(path, client).await.map(Some),
         None if is_missing => {
             Err(CliError::usage(tr!("the ledger does not know the pseudonymisation key yet"))
                 .next(tr!("add --person-key FILE; gongji person new-key creates a key")))
         }
-        Some(key) if recorded.is_required && !recorded.fingerprints.contains(&key.fingerprint()) => {
+        Some(path)
+            if !recorded.fingerprints.contains(&read_key(path)?.fingerprint()) && recorded.is_required =>
+        {
             Err(CliError::new(Exit::Refused, tr!("the ledger has another pseudonymisation key"))
                 .next(tr!("to change the key, first name both files: gongji scheme key OLD NEW")))
         }

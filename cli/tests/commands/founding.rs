@@ -48,6 +48,26 @@ async fn new_key(folder: &tempfile::TempDir, name: &str) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_short_key_is_recorded_only_if_persons_have_ids_from_it() {
+    const SHORT: &str = "short enough to be guessed";
+    let (folder, cluster) = start_single_node().await;
+    let key = folder.path().join("short.key").display().to_string();
+    crate::person::write_key(&key, "x");
+    for command in ["scheme key", "scheme start --person-key", "upgrade finalize --person-key"] {
+        cluster.gongji(command.split(' ').chain([key.as_str()])).await.failed(2, SHORT);
+    }
+    assert!(cluster.client.person_keys().await.expect("keys").value.fingerprints.is_empty());
+
+    populate(&cluster, yuan("500.00")).await;
+    cluster.gongji(["scheme", "key", &key, &key]).await.failed(2, SHORT);
+    let recorded = cluster.gongji(["scheme", "key", &key]).await.done("fingerprint");
+    let used = crate::program::gongji(["person", "fingerprint", "--person-key", &key]).await.done("");
+    for output in [recorded, used] {
+        assert!(output.err.starts_with("warning: ") && output.err.contains(SHORT), "{output:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_key_changes_only_by_way_of_two_keys() {
     let (folder, cluster) = start_single_node().await;
     let old = new_key(&folder, "old.key").await;

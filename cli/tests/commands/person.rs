@@ -66,7 +66,7 @@ fn a_short_key_gives_its_ids_unless_other_users_can_read_it() {
     );
     let ids: Vec<&str> = output.out.lines().collect();
     assert!(matches!(ids[..], [ID, ID, other] if other != ID), "{output:?}");
-    assert_eq!((output.code, output.err.as_str()), (0, ""));
+    assert!(output.code == 0 && output.err.contains("short enough to be guessed"), "{output:?}");
 
     fs::set_permissions(dir.path().join("weak"), Permissions::from_mode(0o644)).expect("a mode");
     person(dir.path(), &["ids", "--person-key", "weak"], "TEST-ID-000X\n").failed(2, "chmod o= weak");

@@ -12,7 +12,7 @@ use testbed::server::{self, Server};
 use tokio::sync::watch;
 
 pub const PROXY: &str = "sso.example";
-pub const PERSON_KEY: &str = "made-up-key";
+pub const PERSON_KEY: &str = "made-up-key-that-is-too-long-to-be-guessed";
 
 /// The staff of Jiangsu: two cities, and the province's own office.
 const JIANGSU: &str = "
