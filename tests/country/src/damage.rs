@@ -115,7 +115,7 @@ async fn damage_bridge(
 
 async fn work(country: &mut Country) {
     for _ in 0..3 {
-        serve_patient(country).await;
+        serve_patient(country, None).await;
     }
     judge::compare_books(country).await;
 }

@@ -71,13 +71,7 @@ impl Country {
             .ledger
             .post(&row.issuer, "/v1/donors:check", &json!({"person": dry_run["beneficiary"]}))
             .await;
-        if donors["has_no_donors"] != true
-            && self
-                .ledger
-                .forecast(&row.issuer, "revise_bill", &dry_run)
-                .await
-                .is_ok_and(|done| aid_in(&done) > 0)
-        {
+        if donors["has_no_donors"] != true && self.ledger.has_aid(&row.issuer, &dry_run).await {
             self.send(bill, &mut row, share, false).await;
         }
         self.commit(bill, &mut row);

@@ -4,7 +4,7 @@
 //! * [`parties`] are those who use them, each with books of its own: provinces, clerks, platforms, hospitals and people.
 //! * [`steps`] are the things that happen in the [`country`], and [`run`] draws them from a seed.
 //! * [`operator`] looks after the bridges, whose books and stores fail. In [`restore`], the ledger loses its last work.
-//! * In [`replacement`], a province loses its node.
+//! * In [`replacement`], each province's node hangs, and is replaced.
 //! * [`integration`] is the route of the province whose platform calls the ledger itself.
 //! * [`expected`] derives what each step must bring about: who is insured where, who pays, and why anything is refused.
 //! * [`judge`] compares the parties' books with that, and with one another. It never asks for the ledger's audit.

@@ -128,7 +128,7 @@ impl Run {
                 }
                 self.work().await;
                 if number == 1 && offset == offsets[0] {
-                    replacement::replace_node(&mut self.country, &mut self.processes).await;
+                    replacement::trouble_each_node(&mut self.country, &mut self.processes).await;
                 }
                 if number == months && offset == offsets[WORKING_DAYS_PER_MONTH - 2] {
                     restore::lose_and_restore(&mut self.country, &mut self.processes).await;

@@ -3,9 +3,11 @@
 use super::certificates::{Certificates, KeyPair};
 use super::https;
 use crate::calendar::Clock;
-use crate::money::{items, text};
+use crate::money::{fen, items, text};
+use crate::parties::people::PERSON_KEY;
 use bytes::Bytes;
 use client::RequestId;
+use gateway::PersonKey;
 use hyper::{Method, Request, StatusCode};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
@@ -17,6 +19,8 @@ use tests::harness::wait_for;
 
 /// The longest wait for an answer. It only ends a test that hangs.
 pub const ANSWER_TIMEOUT: Duration = Duration::from_secs(120);
+/// The time after which a party leaves a node that does not answer.
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(3);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Role {
@@ -114,15 +118,20 @@ impl Done {
 pub struct Ledger {
     pub certificates: Certificates,
     pub addresses: Vec<String>,
+    /// The address of a node that the test has stopped. The parties must find that out by themselves.
+    pub hanging: Option<String>,
     clock: Clock,
     clients: Mutex<HashMap<String, https::Client>>,
     /// The number of requests so far. Each goes to the next node.
     requests: AtomicUsize,
+    /// The address that has last failed to answer in time. Requests pass it over, unless it is the only one.
+    pub silent: Mutex<Option<String>>,
 }
 
 impl Ledger {
     pub fn new(certificates: Certificates, addresses: Vec<String>, clock: Clock) -> Ledger {
-        Ledger { certificates, addresses, clock, clients: Mutex::default(), requests: AtomicUsize::new(0) }
+        let (clients, requests, silent) = Default::default();
+        Ledger { certificates, addresses, hanging: None, clock, clients, requests, silent }
     }
 
     /// Sends a transaction until it is decided. The error is the reason of a refusal.
@@ -134,9 +143,16 @@ impl Ledger {
         Done::of(answer["result"].take())
     }
 
-    pub async fn forecast(&self, role: &Role, verb: &str, fields: &Value) -> Result<Done, String> {
-        let transaction = json!({"caller": role.caller(), verb: fields});
-        Done::of(self.post(role, "/v1/transactions:forecast", &transaction).await["result"].take())
+    /// Asks the node alone first, and the leader only if that gives no aid, as the guide has it.
+    pub async fn has_aid(&self, role: &Role, revision: &Value) -> bool {
+        let transaction = json!({"caller": role.caller(), "revise_bill": revision});
+        for path in ["/v1/transactions:forecast?consistency.local=", "/v1/transactions:forecast"] {
+            let forecast = Done::of(self.post(role, path, &transaction).await["result"].take());
+            if forecast.is_ok_and(|done| fen(&done.event("bill_revised")["aid"]) > 0) {
+                return true;
+            }
+        }
+        false
     }
 
     /// Sends a query that has a body.
@@ -149,12 +165,18 @@ impl Ledger {
     /// Stands for the seconds that a patient needs to reach a till, in which every running node learns of a first donor.
     pub async fn let_nodes_catch_up(&self) {
         let client = self.client(Role::Nation.reader_name());
-        let reads = self.addresses.iter().map(|address| {
+        let running = self.addresses.iter().filter(|address| Some(*address) != self.hanging.as_ref());
+        let reads = running.map(|address| {
             client.send(
                 Request::get(format!("https://{address}/v1/policy")).body(Bytes::new()).expect("a request"),
             )
         });
         futures::future::join_all(reads).await;
+    }
+
+    fn answering(&self) -> Vec<&String> {
+        let silent = self.silent.lock().clone().filter(|_| self.addresses.len() > 1);
+        self.addresses.iter().filter(|address| Some(*address) != silent.as_ref()).collect()
     }
 
     /// Reads a record or a list. The error says why there is none.
@@ -166,14 +188,21 @@ impl Ledger {
     async fn exchange(&self, role: &Role, method: Method, path: &str, body: String) -> Result<Value, String> {
         let client = self.client(if method == Method::GET { role.reader_name() } else { role.name() });
         let attempt = async || {
-            let node = self.requests.fetch_add(1, Ordering::Relaxed) % self.addresses.len();
-            let mut request = Request::builder().method(&method);
-            request = request.uri(format!("https://{}{path}", self.addresses[node]));
+            let addresses = self.answering();
+            let address = addresses[self.requests.fetch_add(1, Ordering::Relaxed) % addresses.len()];
+            let mut request = Request::builder().method(&method).uri(format!("https://{address}{path}"));
             if let Role::App(person) = role {
                 request = request.header(proto::PERSON, person);
             }
-            let (status, answer) =
-                client.send(request.body(Bytes::from(body.clone())).expect("a request")).await?;
+            if matches!(role, Role::App(_) | Role::Institution(_) | Role::Platform(_) | Role::Insurer(_)) {
+                request = request.header(proto::KEY_FINGERPRINT, PersonKey::new(PERSON_KEY).fingerprint());
+            }
+            let sent = client.send(request.body(Bytes::from(body.clone())).expect("a request"));
+            let Ok(answer) = tokio::time::timeout(ATTEMPT_TIMEOUT, sent).await else {
+                *self.silent.lock() = Some(address.clone());
+                return None;
+            };
+            let (status, answer) = answer?;
             let answer: Value = serde_json::from_slice(&answer).expect("JSON");
             // In the morning, a node's clock may not have jumped yet.
             let is_early = answer["error"]["reason"] == "REASON_REQUEST_TOO_EARLY";

@@ -13,6 +13,7 @@ use crate::parties::province::{OwnSystems, Province};
 use futures::future::join_all;
 use rand::RngExt;
 use rand::rngs::StdRng;
+use rustix::process::Signal;
 use serde_json::json;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -220,7 +221,7 @@ impl Processes {
         self.cluster.kill_all();
         let backup = self.folder.join("last.backup");
 
-        let (new, founder) = self.add_successor(ledger, 0);
+        let (new, founder) = self.add_successor(ledger, self.node_of(&NODES[0].to_string()[..2]));
         let node = &self.cluster.nodes[new];
         let restore =
             Invocation::new(program::gongji(), &[&"restore", &"--from", &backup, &"--data-dir", &node.data]);
@@ -242,7 +243,7 @@ impl Processes {
 
     /// Loses a province's node, and starts an empty one. Returns the command that puts it in the place of the lost one.
     pub async fn start_successor(&mut self, ledger: &Ledger, province: &str) -> Invocation {
-        let lost = self.first_node_of(province);
+        let lost = self.node_of(province);
         self.cluster.kill(lost);
         let (new, member) = self.add_successor(ledger, lost);
         self.cluster.restart(new).await.expect("the new node starts");
@@ -252,17 +253,23 @@ impl Processes {
         replace.and(&["--addr", &other, &self.cluster.nodes[lost].id.to_string(), &member])
     }
 
-    fn first_node_of(&self, province: &str) -> usize {
+    /// Lets a province's node hang or go on. Its connections stay open.
+    pub fn signal(&self, province: &str, signal: Signal) {
+        self.cluster.signal(self.node_of(province), signal);
+    }
+
+    /// The newest node of a province.
+    fn node_of(&self, province: &str) -> usize {
         self.cluster
             .nodes
             .iter()
-            .position(|node| node.id.to_string().starts_with(province))
+            .rposition(|node| node.id.to_string().starts_with(province))
             .expect("it has a node")
     }
 
     /// The address of a province's node, and of its successors.
     pub fn address_of(&self, province: &str) -> String {
-        self.cluster.address(self.first_node_of(province))
+        self.cluster.address(self.node_of(province))
     }
 
     /// The ids of the running processes, by the name of their kind.

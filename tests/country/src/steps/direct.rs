@@ -80,7 +80,12 @@ async fn visit(country: &mut Country, patient: usize) -> Option<(Bill, Role, Val
 }
 
 pub async fn settle(country: &mut Country) -> Option<()> {
-    let (patient, person) = country.pick_patient()?;
+    let (patient, _) = country.pick_patient()?;
+    settle_for(country, patient).await
+}
+
+pub async fn settle_for(country: &mut Country, patient: usize) -> Option<()> {
+    let person = country.people[patient].clone();
     let (bill, role, fields) = visit(country, patient).await?;
     let done = country.ask(&role, "settle", fields.clone(), Refusals::of(person.why_no_patient())).await?;
     book_payment(country, &bill, &fields, done.event("settled"));

@@ -5,7 +5,7 @@
 
 mod accounts;
 pub mod clearing;
-mod direct;
+pub mod direct;
 mod enrolment;
 pub mod exports;
 pub mod families;
