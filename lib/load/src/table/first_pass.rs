@@ -1,6 +1,7 @@
 //! The first pass over a table: adds up its amounts, and finds its time, its rounded numbers and its repeated keys.
 
 use super::rounding::{DocumentTally, Rounding, ZeroTally};
+use super::rows::Repeat;
 use super::{Rows, Table};
 use crate::observer::Observer;
 use crate::sorter::ExternalSorter;
@@ -31,15 +32,6 @@ pub(super) struct Findings {
     pub empty_columns: Vec<&'static str>,
     /// The lines whose key has another row. Of rows that agree, the first one is not among them.
     pub repeats: HashMap<u64, Repeat>,
-}
-
-#[derive(Clone, Copy)]
-pub(super) enum Repeat {
-    /// The row is void or lower, and its key has a valid one.
-    Yields,
-    /// The row says the same as this line.
-    Agrees(u64),
-    Contradicts(u64),
 }
 
 /// A row as it is sorted. Of one key, the valid rows come first.

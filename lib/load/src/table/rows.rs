@@ -1,7 +1,6 @@
 //! One pass over a table. [`Rows::parse`] applies the guards of every kind to the current row.
 
 use super::Table;
-use super::first_pass::Repeat;
 use super::rounding::{self, ZeroTally};
 use crate::kinds::{BENEFICIARY, COMMON, DONOR, PERSON, PersonColumns};
 use identity::{DocumentFault, IdentityDocument, OddNumbers};
@@ -16,6 +15,16 @@ use std::time::SystemTime;
 use uuid::Uuid;
 
 pub(super) const PERSONS: [PersonColumns; 3] = [PERSON, DONOR, BENEFICIARY];
+
+/// How a row stands to another one with its key.
+#[derive(Clone, Copy)]
+pub(super) enum Repeat {
+    /// The row is void or lower, and its key has a valid one.
+    Yields,
+    /// The row says the same as this line.
+    Agrees(u64),
+    Contradicts(u64),
+}
 
 /// A pass over a table, at its current row. It derefs to the reader of that row's cells.
 pub struct Rows {
