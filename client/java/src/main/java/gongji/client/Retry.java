@@ -7,6 +7,8 @@ import java.util.logging.Logger;
 /** Repeats one call at one node after the other, until it succeeds, fails for good, or its deadline passes. */
 final class Retry {
     static final Logger LOG = Logger.getLogger("gongji.client");
+    /** The shortest pause after a round that ends at an unavailable node, in nanoseconds. */
+    private static final long ROUND_PAUSE = 200_000_000;
 
     /** The conditions of one attempt. */
     static final class Turn {
@@ -88,9 +90,10 @@ final class Retry {
             }
             if (policy.hasOneRound && failures == rota.size) throw new GivenUp(failure, reached);
             wasBusy |= isBusy;
-            // The first round has no pauses. Later, a node that gives a reason speaks for the others, too.
-            boolean isDue = failures >= rota.size && (failure.hasReason() || failures % rota.size == 0);
-            long pause = isBusy || isDue ? backoff.pause(failure.pause) : 0;
+            // The first round has no pauses. Later, a node that gives a reason speaks for the others, too, unless it is unavailable.
+            boolean isUnfit = failure.hasReason() && failure.code == Failure.UNAVAILABLE;
+            boolean isDue = failures % rota.size == 0 || failures > rota.size && failure.hasReason() && !isUnfit;
+            long pause = isBusy || isDue ? backoff.pause(Math.max(failure.pause, isUnfit ? ROUND_PAUSE : 0)) : 0;
             if (pause >= deadline - System.nanoTime() || !sleep(pause)) throw new GivenUp(failure, reached);
         }
     }

@@ -66,6 +66,13 @@ public class RetryTest {
     }
 
     @Test
+    public void anUnavailableNodeDelaysNoOtherInALaterRound() throws Exception {
+        Failure stopping = said(REASON_NODE_STOPPING);
+        stopping.pause = Duration.ofHours(2).toNanos();
+        assertEquals(Answer.Outcome.DONE, submit(false, stopping, unreachable(), unreachable(), stopping));
+    }
+
+    @Test
     public void aCallFromTheFirstNodeBringsTheClientBackOnceThatAnswers() throws Exception {
         Policy usual = policy;
         submit(false, unreachable(), unreachable());
