@@ -29,56 +29,23 @@ from library import (
     run,
     shell,
     started,
-    today,
 )
 
 H2 = "/usr/share/java/h2.jar"
 SOURCE = LIBRARY / "src/main/java/gongji/client/Platform.java"
-
-# The messages of a case, each with the number of its bill. Most have one settlement.
-CANCEL, REVERSE = ["settle 1", "cancel 1"], ["settle 1", "cancel 1", "reverse 1"]
-MESSAGES = {
-    "restore": ["settle 1", "wait", "settle 2"],
-    "cancel": CANCEL,
-    "reversal": REVERSE,
-    "lost-answer": ["settle 1", "cancel 1", "settle 2"],
-    "lost-cancellation": CANCEL,
-    "lost-reversal": REVERSE,
-    "recovery": REVERSE,
-    "closed-month": ["settle 1", "wait", "cancel 1"],
-}
+KEYS = {"other-key": "other.key", "right-key": "person.key"}
 
 # A text of the class, its replacement, the case that finds this, and words of the verdict.
-SETTLE = "if (send(row, share, false, deadline) == Change.DONE)"
-REFUSE = "change != Change.DONE && direction > 0 || "
-RESEND = "if (send(row, row.aid, true, deadline) != Change.DONE) return false;"
 IS_CURRENT = "donors.getHeader().getAgeMs() <= MAX_AGE_MS"
 MISTAKES = [
-    (SETTLE, "if (send(row, share, false, deadline) != Change.DONE) row.aid = share;", "refusal", "no answer has"),
-    (SETTLE, SETTLE.replace("false", "true"), "small-quota", "A settlement is not exact"),
-    (SETTLE, "send(row, share, false, deadline); row.unsentSince = null;", "lost-answer", "The first try held"),
-    ("resendFor(transaction, bill.person, deadline);", "", "lost-answer", "rows before new aid"),
-    ("at == 0 || at == restoredAt", "at >= 0", "lost-bill", "the recent rows of all patients"),
-    (
-        "(row.revision, amount, exact)",
-        '(row.revision, amount, exact).toBuilder().setMedType("").build()',
-        "pay",
-        "med_type",
-    ),
-    ("(row, aid, true, deadline())", "(row, aid, true, deadline() + 4_000_000_000L)", "lost-reversal", "Give up after"),
-    ("table.mark(row, row.revision + 1);", "table.mark(row, Math.max(row.revision, 1));", "lost-answer", "two amounts"),
-    ("at == 0 || at == restoredAt", "at >= 0", "restore", "At a new restored_at"),
-    ("getHasNoDonors()", "getHasNoDonors() && donors.getHeader().getAgeMs() < 2000", "no-donors", "at any age"),
-    ("BUDGET = Duration.ofSeconds(3)", "BUDGET = Duration.ofSeconds(6)", "cut-line", "Give up after 3000 ms"),
-    (REFUSE, "change != Change.DONE || ", "lost-cancellation", "Commit a cancellation also without an answer"),
-    ("row.aid = aid;", "row.aid = aid; row.unsentSince = null;", "lost-cancellation", "keep a row unsent"),
-    ("row.aid = new BigDecimal(revised.get().getAid());", "row.aid = amount;", "small-quota", "no answer has"),
-    ("send(row, aid, true,", "send(row, aid, false,", "reversal", "is not exact"),
-    ("CHECK = Duration.ofMillis(500)", "CHECK = Duration.ofMillis(2000)", "silent-node", "Give up after 500 ms"),
-    (RESEND, "send(row, row.aid, true, deadline); row.unsentSince = null;", "lost-cancellation", "keep a row unsent"),
-    (REFUSE, "", "lost-reversal", "no answer has given"),
-    ("isLocal && aidIn(forecast).signum() == 0", "false", "small-quota", "A node that was behind"),
+    ("ledger.stating(key)", "ledger", "pay", "gongji-key-fingerprint"),
+    ("return Aid.of(aid);", "return forecast;", "small-quota", "The forecast promises nothing"),
+    ("table.noteAnswer(row, aid);", "table.noteSent(row, aid);", "rollback", "must outlast a rollback"),
+    ("- MARGIN.toMillis()", "+ 8 * 3_600_000", "restore", "which is in UTC"),
+    (" && failure.getKind() == Kind.REFUSED", " && false", "refused-cancel", "was refused"),
+    ("revised.getRevision() <= revision", "true", "higher-revision", "had no effect"),
     (IS_CURRENT, "true", "cut-line", "a node that is cut off"),
+    ("row.get().ledgerAid = null;", "row.get().ledgerAid = own;", "night-cancel", "not with your rows"),
 ]
 
 
@@ -89,7 +56,7 @@ class Rehearsal:
         self.check = Program(GONGJI, "platform", "check", "--listen", "127.0.0.1:0", TMPDIR=os.getcwd())
         self.exported = dict(re.findall(r"^export (\w+)=(.*)", self.until("Type the name"), re.MULTILINE))
         with open("platform-check/cases.csv", encoding="utf-8") as cases:
-            self.patients = {row["case"]: row["certno"] for row in csv.DictReader(cases)}
+            self.cases = {row["case"]: row for row in csv.DictReader(cases)}
         path = os.pathsep.join([classes, "classes", str(JAR), H2])
         self.claims = Program("java", *QUICK, "-cp", path, "Claims", **self.exported)
 
@@ -104,8 +71,12 @@ class Rehearsal:
         return self.claims.line()
 
     def send(self, case: str, *messages: str) -> str:
-        """Sends messages in one transaction. The ledger takes such a number only as its hash."""
-        return self.ask("; ".join(f"{text.replace(' ', f' {case}#')} {self.patients[case]}" for text in messages))
+        """Sends messages in one transaction, such as "settle 1". The ledger takes their numbers only as hashes."""
+        lines = []
+        for message in messages:
+            verb, bill, amount, *_ = [*message.split(), "300.00", "300.00"]
+            lines.append(f"{verb} {case}#{bill} {self.cases[case]['certno']} {amount}")
+        return self.ask("; ".join(lines))
 
     def trips(self, case: str, message: str) -> tuple[str, str]:
         """Sends a message. Returns its answer, and its calls that have waited for the leader."""
@@ -113,11 +84,22 @@ class Rehearsal:
         return self.send(case, message), self.ask("trips")
 
     def play(self, case: str) -> None:
-        for message in MESSAGES.get(case, ["settle 1"]):
-            if message == "wait":
+        committed = 0
+        for number, step in enumerate(self.cases[case]["script"].split("; "), 1):
+            verb, _, amount = step.partition(" ")
+            if verb == "wait":
                 self.until(": go on")
+            elif verb in ("timer", "night", "hold-commit", "commit"):
+                self.ask(verb)
+            elif verb in KEYS:
+                self.ask(f"key platform-check/{KEYS[verb]}")
+            elif verb == "settle-rollback":
+                self.send(case, f"settle {number} {amount}", "rollback")
+            elif verb == "cancel-rollback":
+                self.send(case, f"cancel {committed}", "rollback")
             else:
-                self.send(case, message)
+                committed = number if verb in ("settle", "admit", "premium") else committed
+                self.send(case, f"{verb} {committed} {amount}")
 
     def run_timer(self) -> None:
         end = time.monotonic() + PATIENCE
@@ -136,36 +118,22 @@ class Rehearsal:
 
 
 def check_transactions(rehearsal: Rehearsal) -> None:
-    """The patient of `pay` has 700.00 left, and has it again afterwards."""
+    """Several bills share one transaction. The patient of `pay` has 700.00 left."""
     assert rehearsal.send("pay", "settle 2", "settle 3", "rollback") == "300.00; 300.00; undone"
     assert rehearsal.send("pay", "settle 4", "settle 5", "settle 6") == "300.00; 300.00; 100.00"
     assert rehearsal.send("pay", "cancel 4", "rollback") == "DONE; undone"
     assert rehearsal.send("pay", "settle 7") == "0.00", "the cancellation that was rolled back has freed quota"
     assert rehearsal.send("pay", *(f"cancel {bill}" for bill in (4, 5, 6, 7))) == "DONE; DONE; DONE; DONE"
-    rehearsal.run_timer()
-
-
-def check_night(rehearsal: Rehearsal, day: str) -> None:
-    assert rehearsal.ask(f"night {day}") == "[]"
-    # The platform's database loses the last revisions of its bills, and then a whole row.
-    rehearsal.ask("sql UPDATE gongji_bills SET revision = 1, unsent_since = 1, changed = 1")
-    rehearsal.run_timer()
-    rehearsal.ask("sql UPDATE gongji_bills SET issuer = 'lost', changed = 1 WHERE aid = 200")
-    assert re.fullmatch(r"\[H41010000001 sha256:\w+\]", rehearsal.ask(f"night {day}"))
-    rehearsal.ask("sql UPDATE gongji_bills SET issuer = caller WHERE aid = 200")
 
 
 def check_library() -> None:
     rehearsal = Rehearsal("classes")
-    *cases, last = rehearsal.patients
-    for case in cases:
+    for case in rehearsal.cases:
         rehearsal.play(case)
-    check_transactions(rehearsal)
-    check_night(rehearsal, today())
-    rehearsal.play(last)
+    rehearsal.run_timer()
     code, report = rehearsal.judge()
-    assert code == 0 and f"PASSED: all {len(rehearsal.patients)} cases" in report, report
-    print(f"Platform passes all {len(rehearsal.patients)} cases, also with transactions that roll back", flush=True)
+    assert code == 0 and f"PASSED: all {len(rehearsal.cases)} cases" in report, report
+    print(f"Platform passes all {len(rehearsal.cases)} cases", flush=True)
 
 
 def check_trips() -> None:
@@ -183,6 +151,7 @@ def check_trips() -> None:
         found = rehearsal.trips(case, message)
         assert found == (aid, trips), f"{case}, {message}: {found}"
     assert rehearsal.ask("sql SELECT COUNT(*) FROM gongji_bills") == "3", "only bills with aid have a row"
+    check_transactions(rehearsal)
     rehearsal.judge()
     print("a settlement waits for the leader once, unless its node is behind", flush=True)
 
@@ -211,10 +180,6 @@ def check_mistakes() -> None:
     for number, (text, mistake, case, words) in enumerate(MISTAKES):
         rehearsal = rehearse_copy(f"copy-{number}", text, mistake)
         rehearsal.play(case)
-        if case == "lost-bill":
-            rehearsal.play("restore")
-        if text == RESEND:
-            rehearsal.run_timer()
         code, report = rehearsal.judge()
         assert code == 8 and re.search(rf"^  {case} +WRONG: .*{words}", report, re.MULTILINE), f"{mistake}\n{report}"
     print(f"each of {len(MISTAKES)} mistakes in a copy of it is named", flush=True)
@@ -237,11 +202,11 @@ def check_page() -> None:
     said = shell("".join(block for block in blocks if not block.startswith("{")), **rehearsal.exported)
     for answer, fields in zip(filter(None, said.splitlines()), shown, strict=True):
         assert has_fields(json.loads(answer), fields), f"{answer}\nlacks {fields}"
-    assert re.search(r"revision +3\n", run(GONGJI, "query", "bill", "H41010000001", "S1", **rehearsal.exported))
+    assert re.search(r"revision +2\n", run(GONGJI, "query", "bill", "H41010000001", "S1", **rehearsal.exported))
     refusals = run(GONGJI, "query", "decisions", "--name", "gateway/41", "--refused", **rehearsal.exported)
     assert refusals.count("S1") == 1, refusals
     code, report = rehearsal.judge()
-    assert code == 8 and report.count("NOT PLAYED") == len(rehearsal.patients), report
+    assert code == 8 and report.count("NOT PLAYED") == len(rehearsal.cases), report
     print(f"the guide's {len(shown)} requests get its answers", flush=True)
 
 

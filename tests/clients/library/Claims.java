@@ -22,6 +22,7 @@ public class Claims implements Settlements {
     private static Platform platform;
     private static PersonKey key;
     private static Connection transaction;
+    private static boolean holdsCommit;
 
     public static void main(String[] args) throws Exception {
         DATABASE.setURL("jdbc:h2:mem:claims");
@@ -37,7 +38,7 @@ public class Claims implements Settlements {
             for (Scanner input = new Scanner(System.in); input.hasNextLine(); ) {
                 List<String> answers = new ArrayList<>();
                 for (String message : input.nextLine().split("; ")) answers.add(serve(message.split(" ")).toString());
-                transaction.commit();
+                if (!holdsCommit) transaction.commit();
                 System.out.println(String.join("; ", answers));
             }
         }
@@ -106,10 +107,17 @@ public class Claims implements Settlements {
             case "rollback":
                 transaction.rollback();
                 return "undone";
+            case "hold-commit":
+            case "commit":
+                holdsCommit = words[0].equals("hold-commit");
+                return holdsCommit;
+            case "backdate":
+                return sql("UPDATE gongji_bills SET changed = changed - ? WHERE setl_id = ?", Duration.ofDays(2).toMillis(), words[1]);
             case "timer":
                 // The rows are ten seconds old at once.
-                sql("UPDATE gongji_bills SET changed = LEAST(changed, ?)", System.currentTimeMillis() - 10_000);
-                transaction.commit();
+                try (Connection own = DATABASE.getConnection()) {
+                    sql(own, "UPDATE gongji_bills SET changed = LEAST(changed, ?)", System.currentTimeMillis() - 10_000);
+                }
                 platform.resend();
                 return sql("SELECT COUNT(unsent_since) FROM gongji_bills");
             case "sql":

@@ -16,7 +16,8 @@ import org.springframework.jdbc.datasource.DriverManagerDataSource;
 public class PlatformScenes {
     private static final BigDecimal SHARE = new BigDecimal("10.00");
     private static final BigDecimal ZERO = new BigDecimal("0.00");
-    private static final LocalDate TODAY = LocalDate.now(ZoneOffset.ofHours(8));
+    private static final ZoneOffset BEIJING = ZoneOffset.ofHours(8);
+    private static final LocalDate TODAY = LocalDate.now(BEIJING);
     /** On this day, only the settlements know of changes, as for an old bill. */
     private static final LocalDate OTHER_DAY = TODAY.minusDays(2);
     private static final String PATIENT = System.getenv("FATHER");
@@ -172,6 +173,12 @@ public class PlatformScenes {
         tills.store(name + "never-sent", SHARE, OTHER_DAY);
         Scenes.same(Arrays.asList(bill("never-sent").toString()), new ArrayList<>(platform.reconcile("41", OTHER_DAY, premium -> {})));
         stands("old#1", ZERO);
+
+        tills.in.plain(() -> settle("forgotten"));
+        tills.sql.update("DELETE FROM gongji_bills WHERE setl_id = ?", name + "forgotten");
+        tills.sql.update("DELETE FROM tills WHERE setl_id = ?", name + "forgotten");
+        Set<String> differing = platform.reconcile("41", LocalDate.now(BEIJING), premium -> {});
+        Scenes.same(true, differing.contains(bill("forgotten").toString()) && !differing.contains(bill("kept").toString()));
     }
 
     private void theTimerWaitsForASlowTransaction() throws Exception {
