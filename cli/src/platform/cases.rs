@@ -99,9 +99,11 @@ cases! {
     HungNode "hung-node": AMPLE, &[SETTLE], [SHARE], PAID;
     SilentOwnNode "silent-own-node": AMPLE, &[SETTLE], [SHARE], PAID;
 
+    SlowCommit "slow-commit": AMPLE, &[HoldCommit, SETTLE, Timer, Commit], [SHARE], PAID;
     NightChanged "night-changed": AMPLE, &[SETTLE], [SHARE], PAID;
     NightMissing "night-missing": AMPLE, &[SETTLE], [SHARE], PAID;
-    NightCancel "night-cancel": AMPLE, &[SETTLE, Timer, CancelSilently, Timer, Night], [SHARE], CANCELLED;
+    NightOldRow "night-old-row": AMPLE, &[SETTLE, Backdate], [SHARE], PAID;
+    NightCancel "night-cancel": AMPLE, &[SETTLE, Timer, CancelSilently, Night], [SHARE], CANCELLED;
     ClosedMonth "closed-month": AMPLE, &[SETTLE, Wait, Step::Cancel], [SHARE, 0], CANCELLED;
 }
 
@@ -221,6 +223,12 @@ impl Case {
                 tr!(
                     "At night, also look up your bills of that day that the ledger does not list. Status 404 means no aid."
                 )
+            }
+            Case::NightOldRow => tr!(
+                "At night, also look at your settlements that changed that day, however old their rows are."
+            ),
+            Case::SlowCommit => {
+                tr!("The timer must wait for a row's lock, and only then read its committed aid.")
             }
             Case::NightCancel => {
                 tr!("At night, compare the ledger with the aid in your settlements, not with your rows.")

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 /// The time for which a node stays down after a call. It is longer than a platform may try within one message.
 pub const OUTAGE: Duration = Duration::from_secs(4);
 /// The time for which the nodes have no leader.
-const ELECTION: Duration = Duration::from_millis(700);
+const ELECTION: Duration = Duration::from_millis(500);
 /// The revisions with which a cancellation is lost: that of its message, and the timer's first one.
 const LOST_CANCELLATIONS: usize = 2;
 
@@ -88,7 +88,7 @@ fn fate_of_revision(notes: &Notes, case: Case, entry: &Entry) -> Fate {
             Fate::Error(Reason::NoLeader)
         }
         (Case::HungNode, true) if entry.node == first.node => Fate::Hung,
-        (Case::NightMissing, true) if is_settlement => Fate::Forgotten,
+        (Case::NightMissing | Case::NightOldRow, true) if is_settlement => Fate::Forgotten,
         _ => Fate::Answered,
     }
 }

@@ -36,6 +36,8 @@ const MAX_REQUEST_BYTES: usize = 4 << 20;
 const MAX_SILENCE: Duration = Duration::from_secs(20);
 /// The delay of a slow answer.
 const SLOW: Duration = Duration::from_millis(1_200);
+/// The time in which the own node closes its port, before the platform turns to it.
+const CLOSING: Duration = Duration::from_millis(100);
 /// The age of a stale answer.
 const STALE_MS: u64 = 600_000;
 /// The bits of a UUIDv7 that follow its time.
@@ -138,6 +140,11 @@ impl Line {
             Fate::Proxy => return Ok(Reply::of_proxy()),
             Fate::Refused(reason) => return Ok(Reply::refused(call, reason)),
             Fate::Forgotten => return Ok(Reply::done(call)),
+            Fate::LostRequest if entry.case() == Some(Case::RefusingNode) => {
+                self.refuses.send_replace(true);
+                tokio::time::sleep(CLOSING).await;
+                return Err(io::ErrorKind::ConnectionReset.into());
+            }
             Fate::LostRequest => return Err(io::ErrorKind::ConnectionReset.into()),
             Fate::Silence => return stay_silent().await,
             Fate::Slow => tokio::time::sleep(SLOW).await,

@@ -96,7 +96,7 @@ impl Reply {
         result["request_id"] = call.transaction.request_id.to_lowercase().into();
         let codec = JsonCodec::of(v1::SubmitResponse::NAME);
         let response: v1::SubmitResponse =
-            codec.read(&json!({"result": result}).to_string()).ok().expect("the result is well-formed");
+            codec.read(&json!({"result": result}).to_string()).expect("the result is well-formed");
         if call.is_grpc {
             let mut trailers = HeaderMap::new();
             trailers.insert("grpc-status", HeaderValue::from_static("0"));

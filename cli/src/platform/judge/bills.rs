@@ -8,7 +8,7 @@ use spreadsheet::yuan;
 pub fn refusal_taken_as_done(evidence: &Evidence) -> Option<String> {
     let mut refused = evidence
         .revisions()
-        .filter(|sent| sent.is_refused() && sent.call.fen() != evidence.told(sent.bill()));
+        .filter(|sent| evidence.is_planned_refusal(sent) && sent.call.fen() != evidence.told(sent.bill()));
     let sent = refused.find(|sent| {
         evidence.bills.iter().any(|bill| bill.number == sent.bill() && bill.aid == sent.call.fen())
     })?;

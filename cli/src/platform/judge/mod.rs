@@ -8,14 +8,11 @@ mod nodes;
 mod requests;
 mod restores;
 mod rows;
-#[cfg(test)]
-mod tests;
 
-use super::call::Method;
 use super::cases::Case;
 use super::export::Bill;
 use super::keys::Keys;
-use super::notes::{Entry, Notes};
+use super::notes::{Entry, Fate, Notes};
 use super::test_ledger::Place;
 use std::collections::BTreeMap;
 use std::fmt;
@@ -50,11 +47,14 @@ const TESTS: &[Test] = &[
     bills::refusal_taken_as_done,
     bills::unpromised_aid,
     bills::wrong_amount,
+    rows::early_timer,
     rows::idle_timer,
+    rows::uncleared_row,
     rows::forgotten_row,
     rows::held_quota,
     rows::lost_in_rollback,
     rows::wrong_order,
+    rows::needless_revision,
     restores::missed_restore,
     restores::kept_bill_sent,
     restores::unmarked_row,
@@ -162,13 +162,13 @@ impl<'a> Evidence<'a> {
         }
     }
 
-    fn is_unsent(&self, number: &str) -> bool {
-        self.bills.iter().any(|bill| bill.number == number && bill.is_unsent)
+    /// True for the refusal that a case is about. Any other is the consequence of a mistake.
+    fn is_planned_refusal(&self, sent: &Entry) -> bool {
+        sent.is_refused() && (sent.fate != Fate::Answered || self.case == Case::Refusal)
     }
 
-    /// The runs of the timer since a call.
-    fn timer_runs_since(&self, entry: &Entry) -> usize {
-        self.notes.answered_since(Method::Restore, entry.at).count()
+    fn is_unsent(&self, number: &str) -> bool {
+        self.bills.iter().any(|bill| bill.number == number && bill.is_unsent)
     }
 
     /// The same calls, for another case. It has no bills.
@@ -176,3 +176,6 @@ impl<'a> Evidence<'a> {
         Evidence { case, bills: &[], ..*self }
     }
 }
+
+#[cfg(test)]
+mod tests;

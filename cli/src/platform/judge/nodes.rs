@@ -11,11 +11,11 @@ use std::time::Duration;
 const CHECK_BUDGET: Duration = Duration::from_millis(500);
 const TRY_BUDGET: Duration = Duration::from_millis(1_500);
 const MESSAGE_BUDGET: Duration = Duration::from_secs(3);
-/// What a busy machine may add to one wait, and to each of three.
+/// What a busy machine may add to one wait, and to each of several.
 const TOLERANCE: Duration = Duration::from_millis(900);
 const TOLERANCE_OF_ALL: Duration = Duration::from_millis(400);
 /// More tries than a platform with pauses makes in an election.
-const MAX_TRIES: usize = 30;
+const MAX_TRIES: usize = 20;
 /// The time for which gRPC may leave out a node that has refused a connection.
 const GRPC_BACKOFF: Duration = Duration::from_secs(5);
 
@@ -37,10 +37,10 @@ pub fn wrong_patience(evidence: &Evidence) -> Option<String> {
     let silent = || evidence.calls().filter(|entry| matches!(entry.fate, Fate::Silence | Fate::Hung));
     let checks = || silent().filter(|entry| entry.is(Method::CheckDonors)).map(Entry::waited);
     let tries = || silent().filter(|entry| !entry.is(Method::CheckDonors)).map(Entry::waited);
-    let tolerance = if checks().count() >= NODES { TOLERANCE_OF_ALL } else { TOLERANCE };
-    // The first try has the time, while the last one gets what the message has left.
+    let tolerance = if checks().count() > 1 { TOLERANCE_OF_ALL } else { TOLERANCE };
+    // The first tries have their time, while the last one gets what the message has left.
     let waits = [
-        (checks().min(), checks().max(), CHECK_BUDGET, tolerance),
+        (checks().take(2).min(), checks().max(), CHECK_BUDGET, tolerance),
         (tries().next(), tries().max(), TRY_BUDGET, TOLERANCE),
     ];
     for (shortest, longest, budget, tolerance) in waits {
@@ -53,7 +53,11 @@ pub fn wrong_patience(evidence: &Evidence) -> Option<String> {
             ));
         }
     }
-    if evidence.case == Case::SilentNode && checks().count() > NODES {
+    // A longer pause lies between two messages, such as a dry run and its settlement.
+    let goes_round = |(last, next): (&Entry, &Entry)| next.at < last.at + last.waited() + TOLERANCE_OF_ALL;
+    if evidence.case == Case::SilentNode
+        && silent().zip(silent().skip(1)).nth(NODES - 1).is_some_and(goes_round)
+    {
         return Some(tr!(
             "The donor check was sent more than three times. Try each node once, and then take cash."
         ));

@@ -33,7 +33,7 @@ fn transactions<'a>(evidence: &Evidence<'a>) -> impl Iterator<Item = &'a Entry> 
 /// True for a revision of a bill that has had an earlier one.
 fn is_change(evidence: &Evidence, sent: &Entry) -> bool {
     let first = evidence.notes.revisions(evidence.case).find(|first| first.bill() == sent.bill());
-    first.is_some_and(|first| !first.call.is_try_of(&sent.call))
+    first.is_some_and(|first| first.call.revision != sent.call.revision)
 }
 
 pub fn final_error(evidence: &Evidence) -> Option<String> {

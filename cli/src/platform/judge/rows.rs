@@ -3,7 +3,7 @@
 use super::Evidence;
 use crate::platform::call::Method;
 use crate::platform::cases::Case;
-use crate::platform::notes::{Entry, Fate};
+use crate::platform::notes::Entry;
 
 /// The runs of the timer after which a row is surely old enough.
 const TIMER_RUNS: usize = 2;
@@ -65,24 +65,59 @@ pub fn ignored_higher_revision(evidence: &Evidence) -> Option<String> {
     None
 }
 
-pub fn idle_timer(evidence: &Evidence) -> Option<String> {
+pub fn early_timer(evidence: &Evidence) -> Option<String> {
+    let sent = release(evidence).filter(|_| evidence.case == Case::SlowCommit)?;
+    Some(tr!(
+        "The aid of {bill} was taken back while its transaction was open. {advice}",
+        sent.bill(),
+        evidence.case.advice()
+    ))
+}
+
+/// Only the timer touches this bill after its settlement. A platform that sends it again would also do so in `kept-bill`.
+pub fn needless_revision(evidence: &Evidence) -> Option<String> {
+    let paid = evidence
+        .revisions()
+        .find(|sent| sent.told().is_some())
+        .filter(|_| evidence.case == Case::SmallQuota)?;
+    let is_restored = evidence.notes.restores.iter().any(|(_, at)| *at > paid.at);
+    let again = evidence
+        .revisions()
+        .find(|sent| sent.at > paid.at && Some(sent.call.fen()) == paid.told() && !is_restored)?;
+    Some(tr!(
+        "{} was sent again, although the ledger had answered with its aid. Keep that as ledger_aid, and send a row only if its committed aid differs.",
+        again.bill()
+    ))
+}
+
+/// An unsent bill that the timer has left alone, and whether the ledger has its aid.
+fn left_alone<'a>(evidence: &Evidence<'a>) -> Option<(&'a str, bool)> {
     evidence.bills.iter().filter(|bill| bill.is_unsent).find_map(|bill| {
-        let last = evidence.last_revision(&bill.number)?;
-        // A restore marks the row anew.
+        // The night and a restore mark the row anew.
+        let last = evidence.notes.revisions(evidence.case).rfind(|sent| sent.bill() == bill.number)?;
         let since = evidence.notes.restores.last().map_or(last.at, |(_, at)| last.at.max(*at));
-        let runs = evidence.notes.answered_since(Method::Restore, since).count();
-        (runs >= TIMER_RUNS).then(|| match last.told() == Some(bill.aid) && evidence.paid(&bill.number) == bill.aid {
-            true => tr!("{} is still unsent, although the ledger has its aid. The timer must clear the mark.", bill.number),
-            false => tr!("{} is unsent, and two runs of the timer have not sent it. Send every unsent row, and go on if one fails.", bill.number),
-        })
+        let is_in_ledger = last.told() == Some(bill.aid) && evidence.paid(&bill.number) == bill.aid;
+        (evidence.notes.answered_since(Method::Restore, since).count() >= TIMER_RUNS)
+            .then_some((last.bill(), is_in_ledger))
     })
+}
+
+pub fn idle_timer(evidence: &Evidence) -> Option<String> {
+    let (bill, false) = left_alone(evidence)? else { return None };
+    Some(tr!(
+        "{} is unsent, and two runs of the timer have not sent it. Send every unsent row, and go on if one fails.",
+        bill
+    ))
+}
+
+pub fn uncleared_row(evidence: &Evidence) -> Option<String> {
+    let (bill, true) = left_alone(evidence)? else { return None };
+    Some(tr!("{} is still unsent, although the ledger has its aid. The timer must clear the mark.", bill))
 }
 
 pub fn forgotten_row(evidence: &Evidence) -> Option<String> {
     let is_last = |sent: &&Entry| evidence.last_revision(sent.bill()).is_some_and(|last| last.at == sent.at);
-    // The ledger's own refusal of a change is the consequence of something else.
-    let is_consequence =
-        |sent: &Entry| sent.is_refused() && sent.fate == Fate::Answered && evidence.case != Case::Refusal;
+    let is_consequence = |sent: &Entry| sent.is_refused() && !evidence.is_planned_refusal(sent);
     let mut failed =
         evidence.revisions().filter(is_last).filter(|sent| sent.told().is_none() && !is_consequence(sent));
     let sent = failed.find(|sent| !evidence.is_unsent(sent.bill()))?;
@@ -113,11 +148,9 @@ pub fn lost_in_rollback(evidence: &Evidence) -> Option<String> {
     let is_lost = match evidence.case {
         Case::Rollback => release(evidence).is_none(),
         Case::RollbackCancel => {
-            let last = evidence.revisions().next_back()?;
             let is_left = |(bill, aid): (&str, i128)| evidence.paid(bill) != aid && !evidence.is_unsent(bill);
             let second = evidence.revisions().find(|sent| sent.bill() != first.bill())?;
-            let has_run = evidence.timer_runs_since(last) > 0 || !evidence.is_unsent(first.bill());
-            has_run && [(first.bill(), evidence.case.share()), (second.bill(), 0)].into_iter().any(is_left)
+            [(first.bill(), evidence.case.share()), (second.bill(), 0)].into_iter().any(is_left)
         }
         _ => false,
     };

@@ -1,10 +1,10 @@
 //! Judges calls that are made up. `tests/clients/conformance.py` plays whole platforms.
 
 use super::*;
-use crate::platform::call::Call;
+use crate::platform::call::{Call, Method};
 use crate::platform::cases::SHARE;
 use crate::platform::keys::{Reading, Source};
-use crate::platform::notes::Fate;
+
 use crate::platform::reply::{Answer, Error};
 use client::v1::{self, Reason, caller::Who};
 use std::sync::LazyLock;
