@@ -446,9 +446,11 @@ def check_restore_and_seals(java: list[str], last: int) -> None:
 
 def check_old_cluster(java: list[str], nodes: list[Node]) -> None:
     old = [start(node.number, peers=node.peers, clients=node.clients) for node in nodes]
-    run(*java, "Scenes", "successor", addresses(old))
-    for node in old:
+    run(*java, "Scenes", "rivals", addresses(old))
+    for node in old[1:]:
         node.process.kill()
+    run(*java, "Scenes", "successor", addresses(old))
+    old[0].process.kill()
     print("an old cluster that comes back pays nothing for a client that has its successor's address", flush=True)
 
 

@@ -208,14 +208,23 @@ public class Scenes {
         }
     }
 
-    /** The old cluster runs again beside the restored one, and its addresses come first. */
-    static void successor(Client restored, String old) throws Exception {
+    /** The old cluster runs again beside the restored one, which may as well be a rehearsal. */
+    static void rivals(Client restored, String old) throws Exception {
         try (Client both = client(old + "," + NODES, CERTS); Client before = client(old, CERTS)) {
             expect(Outcome.DONE, before.submit(before.prepare(settle("1.00", "before"))));
+            Client hasty = both.within(Duration.ofSeconds(5));
+            LedgerException refused = fails(Kind.NOT_SENT, () -> hasty.submit(hasty.prepare(settle("1.00", "rivals"))));
+            same(true, refused.getMessage().contains("rehearsal"));
+            same(0, payments(before, "rivals") + payments(restored, "rivals"));
+        }
+    }
+
+    /** One node of the old cluster runs again, and its address comes first. */
+    static void successor(Client restored, String old) throws Exception {
+        try (Client both = client(old + "," + NODES, CERTS)) {
             Feed feed = both.feedFromNow();
             feed.next();
             Settled paid = expect(Outcome.DONE, both.submit(both.prepare(settle("1.00", "both")))).getEvent(Settled.class).get();
-            same(0, payments(before, "both"));
             same(1, payments(restored, "both"));
             List<FeedEvent> events;
             do events = feed.next().getEvents(); while (events.isEmpty());
@@ -263,6 +272,7 @@ public class Scenes {
                 case "days": days(ledger, Arrays.asList(arguments).subList(1, arguments.length)); break;
                 case "follow": follow(ledger, Integer.parseInt(arguments[1])); break;
                 case "restored": restored(ledger, Long.parseLong(arguments[1]), Long.parseLong(arguments[2])); break;
+                case "rivals": rivals(ledger, arguments[1]); break;
                 case "successor": successor(ledger, arguments[1]); break;
                 default: throw new AssertionError(arguments[0]);
             }

@@ -17,6 +17,16 @@ final class Cluster {
         this.id = id;
     }
 
+    boolean isRestored() {
+        return !ledger.isEmpty() && !id.equals(ledger);
+    }
+
+    /** True if this restored cluster comes after another one of its ledger. */
+    boolean replaces(Cluster other) {
+        boolean isRelated = !other.id.isEmpty() && (other.ledger.isEmpty() || other.ledger.equals(ledger));
+        return isRelated && (other.id.equals(ledger) || other.id.compareTo(id) < 0);
+    }
+
     /** Reads an answer of ServerInfo that was parsed as an empty message. */
     static Cluster of(Message info) {
         return new Cluster(Failure.field(info.getUnknownFields(), LEDGER_FIELD).toStringUtf8(),

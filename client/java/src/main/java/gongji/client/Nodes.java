@@ -11,7 +11,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
@@ -22,10 +21,6 @@ import okhttp3.ConnectionPool;
 final class Nodes {
     /** The time without a byte after which a node is asked for a sign of life, and the time that it has for one. */
     private static final long QUIET = 500_000_000, PATIENCE = 1_000_000_000;
-    /** The longest time for which the first call waits for the clusters of all nodes. */
-    private static final long SURVEY_WAIT = 1_000_000_000;
-    /** The timeout of such an answer. One that comes after the wait counts for later calls. */
-    private static final long SURVEY_TIMEOUT = 5_000_000_000L;
 
     final Rota rota;
     final Certificates certificates;
@@ -35,9 +30,10 @@ final class Nodes {
     private final Set<Stream<?>> streams = ConcurrentHashMap.newKeySet();
     private final Threads threads = new Threads();
     private final Succession succession = new Succession();
-    /** Counts the nodes that the survey still asks. Null before the first call. */
-    private CountDownLatch unanswered;
-    private long surveyEnd;
+    /** Asks all nodes for their clusters. Null before the first call. */
+    private Survey survey;
+    /** The search for a rival of each restored cluster, by its id. */
+    private final Map<String, Survey> rivalSearches = new ConcurrentHashMap<>();
 
     Nodes(String addresses, Certificates certificates) {
         this.certificates = certificates;
@@ -59,9 +55,12 @@ final class Nodes {
 
     /** Returns the cluster of a node, unless a restore has replaced it. Nothing else may be sent to the node before. */
     private Cluster admit(Retry.Turn turn, Link link) throws Failure {
-        if (rota.size > 1) awaitSurvey(turn);
-        Cluster cluster = link.cluster();
-        if (cluster == null) cluster = identify(turn, link);
+        if (rota.size > 1) survey().await(turn);
+        Cluster known = link.cluster();
+        Cluster cluster = known == null ? identify(turn, link) : known;
+        if (rota.size > 1 && cluster.isRestored()) {
+            rivalSearches.computeIfAbsent(cluster.id, id -> new Survey(rota.size, threads, other -> noteIfRival(cluster, other))).await(turn);
+        }
         succession.check(link.address, cluster);
         return cluster;
     }
@@ -84,35 +83,22 @@ final class Nodes {
         }
     }
 
-    /** Asks all nodes for their clusters, unless that was done before. Returns when the wait for them ends. */
-    private synchronized long startSurvey() {
-        if (unanswered != null) return surveyEnd;
-        unanswered = new CountDownLatch(rota.size);
-        surveyEnd = System.nanoTime() + SURVEY_WAIT;
-        for (Link link : links) {
-            threads.start(() -> {
-                try {
-                    identify(new Retry.Turn(links.indexOf(link), System.nanoTime() + SURVEY_TIMEOUT, 3), link);
-                } catch (Failure failure) {
-                    Retry.LOG.fine(failure::getMessage);
-                } finally {
-                    unanswered.countDown();
-                }
-            });
-        }
-        return surveyEnd;
+    private synchronized Survey survey() {
+        if (survey == null) survey = new Survey(rota.size, threads, turn -> identify(turn, links.get(turn.node)));
+        return survey;
     }
 
-    private void awaitSurvey(Retry.Turn turn) throws Failure {
-        long end = startSurvey();
-        long now = System.nanoTime();
+    /** Notes a node whose cluster was restored elsewhere, and still answers a linearizable read. */
+    private void noteIfRival(Cluster restored, Retry.Turn turn) throws Failure {
+        Link link = links.get(turn.node);
+        if (!restored.replaces(identify(turn, link))) return;
+        Exchange exchange = new Exchange(link, "/gongji.v1.Query/GetRestore", Empty.getDefaultInstance(), Collections.emptyMap(), 0);
         try {
-            if (end - now <= 0 || unanswered.await(Math.min(end - now, turn.end - now), TimeUnit.NANOSECONDS)) return;
-        } catch (InterruptedException interrupt) {
-            Thread.currentThread().interrupt();
-            throw Failure.unsent("the thread was interrupted");
+            await(turn, link, exchange, () -> exchange.only(Empty.parser()));
+            succession.noteRival();
+        } finally {
+            exchange.cancel();
         }
-        if (turn.end - end < 0) throw Failure.unsent("not all nodes have named their clusters in time");
     }
 
     /** The messages of one answer. It has a connection of its own, because a slow reader would hold up all calls on it. */

@@ -3,23 +3,31 @@ package gongji.client;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 
-/** The restored clusters that a client has seen. It sends nothing to those before them, because both would pay from the same quotas. */
+/**
+ * The restored clusters that a client has seen. It sends nothing to those before them, because both would pay from the same quotas.
+ * If such a one still has a quorum, the restored one may be a rehearsal. Then they are rivals, and the client uses neither.
+ */
 final class Succession {
-    /** The id of the newest restored cluster, by its ledger. */
-    private final Map<String, String> newest = new ConcurrentHashMap<>();
+    /** The newest restored cluster, by its ledger. */
+    private final Map<String, Cluster> newest = new ConcurrentHashMap<>();
+    private volatile boolean hasRivals;
 
     void note(Cluster cluster) {
-        boolean isRestored = !cluster.ledger.isEmpty() && !cluster.id.equals(cluster.ledger);
-        if (isRestored) newest.merge(cluster.ledger, cluster.id, (one, other) -> one.compareTo(other) > 0 ? one : other);
+        if (cluster.isRestored()) newest.merge(cluster.ledger, cluster, (one, other) -> other.replaces(one) ? other : one);
     }
 
-    /** Fails if a restore has replaced the cluster of the node at an address. */
+    void noteRival() {
+        hasRivals = true;
+    }
+
+    /** Fails if a restore has replaced the cluster of the node at an address, or if there are rivals. */
     void check(String address, Cluster cluster) throws Failure {
-        for (Map.Entry<String, String> restored : newest.entrySet()) {
-            boolean isRelated = !cluster.id.isEmpty() && (cluster.ledger.isEmpty() || cluster.ledger.equals(restored.getKey()));
-            if (isRelated && (cluster.id.equals(restored.getKey()) || cluster.id.compareTo(restored.getValue()) < 0)) {
-                throw Failure.unsent(address + ": the node belongs to a cluster that a restore has replaced: stop that node");
-            }
+        if (hasRivals) {
+            throw Failure.unsent("both a cluster and a restored copy of it are running: "
+                + "remove the address of a rehearsal, or stop the old cluster, and restart this program");
+        }
+        if (newest.values().stream().anyMatch(restored -> restored.replaces(cluster))) {
+            throw Failure.unsent(address + ": the node belongs to a cluster that a restore has replaced: stop that node");
         }
     }
 }
