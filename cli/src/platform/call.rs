@@ -101,8 +101,9 @@ impl Call {
     }
 }
 
+/// An SDK also asks the service of health, while it waits for a quiet node.
 fn is_grpc(uri: &Uri) -> bool {
-    uri.path().starts_with("/gongji.")
+    uri.path().starts_with("/gongji.") || uri.path().starts_with("/grpc.")
 }
 
 /// True if a forecast has another consistency than the linearizable one.

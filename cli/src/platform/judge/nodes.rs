@@ -24,7 +24,9 @@ pub fn forgotten_node(evidence: &Evidence) -> Option<String> {
     let mut pairs = pairs.filter(|[last, next]| {
         next.case() == Some(evidence.case) && last.is_answered() && last.ended <= Some(next.at)
     });
-    let [last, next] = pairs.find(|[last, next]| last.node != next.node)?;
+    // The same call again is a retry, whose answer came too late.
+    let [last, next] =
+        pairs.find(|[last, next]| last.node != next.node && last.call.method != next.call.method)?;
     Some(tr!(
         "{path} began at node {node}, although node {last} had just answered. Begin every call at the node that has last answered this instance.",
         next.call.path,
