@@ -33,8 +33,10 @@ impl RestoreTimes {
             _ => None,
         };
         if matches!(case, Case::LongRestore | Case::KeptBill) {
-            self.delay_seconds = SLOW_RESTORE_SECONDS;
+            self.delay_seconds = self.delay_seconds.max(SLOW_RESTORE_SECONDS);
         }
+        // Real restores never fall into one second, so a platform may store whole seconds.
+        self.delay_seconds += 1;
     }
 
     pub fn show(&mut self, header: &mut ReplyHeader) {
