@@ -34,7 +34,8 @@ async fn programs_with_both_addresses_pay_a_quota_only_at_the_successor() {
     create(&old, &["restore", "--from", text(&backup)]).await.done("new cluster ");
     let new = start(dir.path(), NODE + 2, &["restore", "--from", text(&backup)]).await;
 
-    let client = Client::connect([format!("http://{}", old.listen_api), new.address()]).await.expect("a node answers");
+    let client =
+        Client::connect([format!("http://{}", old.listen_api), new.address()]).await.expect("a node answers");
     pay(&client, "first").await.expect("an answer").done().expect("done");
     let old = SingleNode::restart(old).await;
     pay(&client, "second").await.expect("an answer").done().expect("done");

@@ -7,6 +7,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+/// The national key for persons' ids.
+pub const PERSON_KEY: &str = "a-made-up-key-for-the-persons-of-this-test";
+
 const VALIDITY: Duration = Duration::from_secs(365 * 86_400);
 
 /// The files of a certificate and its key.

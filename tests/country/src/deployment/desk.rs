@@ -1,11 +1,10 @@
 //! The desk of a province or of the nation, and the browsers of its staff.
 
-use super::certificates::{KeyPair, StaffAuthority, write_secret};
+use super::certificates::{KeyPair, PERSON_KEY, StaffAuthority, write_secret};
 use super::https;
 use super::ledger::{ANSWER_TIMEOUT, Ledger};
 use super::programs::{Invocation, Service};
 use crate::calendar::Clock;
-use crate::parties::people::PERSON_KEY;
 use bytes::Bytes;
 use hyper::{Method, Request, StatusCode};
 use serde_json::Value;

@@ -1,10 +1,9 @@
 //! The ledger as a party reaches it: by HTTP and JSON, with the certificate of its own role.
 
-use super::certificates::{Certificates, KeyPair};
+use super::certificates::{Certificates, KeyPair, PERSON_KEY};
 use super::https;
 use crate::calendar::Clock;
 use crate::money::{fen, items, text};
-use crate::parties::people::PERSON_KEY;
 use bytes::Bytes;
 use client::RequestId;
 use gateway::PersonKey;

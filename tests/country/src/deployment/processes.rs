@@ -1,13 +1,12 @@
 //! Starts the nodes, the gateways and the bridges, kills them, and moves their clocks.
 
-use super::certificates::{Certificates, KeyPair, write_secret};
+use super::certificates::{Certificates, KeyPair, PERSON_KEY, write_secret};
 use super::https;
 use super::ledger::{Ledger, Role};
 use super::programs::{Invocation, Service};
 use crate::calendar::Clock;
 use crate::parties::book;
 use crate::parties::hospital::{Balancer, Hospital};
-use crate::parties::people::PERSON_KEY;
 use crate::parties::platform;
 use crate::parties::province::{OwnSystems, Province};
 use futures::future::join_all;

@@ -1,12 +1,10 @@
 //! The insured.
 
+use crate::deployment::certificates::PERSON_KEY;
 use crate::deployment::ledger::Role;
 use crate::money::Fen;
 use gateway::PersonKey;
 use time::Date;
-
-/// The national key for persons' ids.
-pub const PERSON_KEY: &str = "a-made-up-key-for-the-persons-of-this-test";
 
 /// The ledger's id for the number of an identity card.
 pub fn id_of(number: &str) -> String {
