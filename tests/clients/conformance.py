@@ -36,7 +36,7 @@ SOURCE = LIBRARY / "src/main/java/gongji/client/Platform.java"
 KEYS = {"other-key": "other.key", "right-key": "person.key"}
 
 # A text of the class, its replacement, the case that finds this, and words of the verdict.
-IS_CURRENT = "donors.getHeader().getAgeMs() <= MAX_AGE_MS"
+IS_CURRENT = "donors.getHeader().getAgeMs() <= Client.MAX_AGE_MS"
 MISTAKES = [
     ("ledger.stating(key)", "ledger", "pay", "gongji-key-fingerprint"),
     ("return Aid.of(aid);", "return forecast;", "small-quota", "The forecast promises nothing"),

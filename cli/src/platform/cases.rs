@@ -92,12 +92,14 @@ cases! {
     CutLine "cut-line": AMPLE, &[SETTLE], [], CASH;
     NoDonors "no-donors": 0, &[SETTLE], [], CASH;
     SilentNode "silent-node": 0, &[SETTLE], [], CASH;
+    CutOffNode "cut-off-node": AMPLE, &[SETTLE], [SHARE], PAID;
 
     Election "election": AMPLE, &[SETTLE], [SHARE], PAID;
     NewNode "new-node": AMPLE, &[SETTLE], [SHARE], PAID;
     RefusingNode "refusing-node": AMPLE, &[SETTLE], [SHARE], PAID;
     HungNode "hung-node": AMPLE, &[SETTLE], [SHARE], PAID;
     SilentOwnNode "silent-own-node": AMPLE, &[SETTLE], [SHARE], PAID;
+    SilentTimer "silent-timer": AMPLE, &[SETTLE, Timer], [SHARE], PAID;
 
     SlowCommit "slow-commit": AMPLE, &[HoldCommit, SETTLE, Timer, Commit], [SHARE], PAID;
     NightChanged "night-changed": AMPLE, &[SETTLE], [SHARE], PAID;
@@ -197,7 +199,7 @@ impl Case {
                 )
             }
             Case::Rollback | Case::RollbackCancel => tr!(
-                "A row must outlast a rollback. Write it with auto-commit, leave it unsent, and let the timer send the committed aid."
+                "A row must outlast a rollback, and then be sent although it has no settlement: its committed aid is 0. Write it with auto-commit, and leave it unsent."
             ),
             Case::LostAnswer => {
                 tr!("The first try held the quota. Send a patient's unsent rows before new aid.")
@@ -213,6 +215,12 @@ impl Case {
                 tr!(
                     "Send the same request to the next node. The donor check tries all three, and other calls go round them for 3 seconds."
                 )
+            }
+            Case::CutOffNode => tr!(
+                "If has_no_donors comes with an age_ms above 2000, ask the other nodes. Believe it only if none has a newer answer."
+            ),
+            Case::SilentTimer => {
+                tr!("No patient waits for the timer's query. Give each of the three nodes its 1.5 seconds.")
             }
             Case::NightChanged => {
                 tr!(

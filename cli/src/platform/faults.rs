@@ -28,6 +28,10 @@ pub fn fate(notes: &Notes) -> Fate {
             _ => Fate::Silence,
         };
     }
+    let last_case = notes.calls.iter().rev().find_map(Entry::case);
+    if entry.is(Method::Restore) && last_case == Some(Case::SilentTimer) && *node < NODES - 1 {
+        return Fate::Silence;
+    }
     let Some(case) = entry.case() else { return Fate::Answered };
     let is_first = notes.of(case).filter(|earlier| earlier.is(call.method)).count() == 1;
     match (case, call.method) {
@@ -37,6 +41,11 @@ pub fn fate(notes: &Notes) -> Fate {
         (Case::CutLine, _) if call.is_local => Fate::Answered,
         (Case::CutLine | Case::NoDonors, Method::CheckDonors) => Fate::Stale,
         (Case::CutLine | Case::NoDonors, _) => Fate::Silence,
+        (Case::CutOffNode, Method::CheckDonors)
+            if notes.of(case).next().is_some_and(|first| first.node == *node) =>
+        {
+            Fate::CutOff
+        }
         (Case::StaleRestore, Method::CheckDonors) if notes.restored_by(case).is_some() => Fate::BeforeRestore,
         (Case::LateRequest, Method::Forecast) if is_first => Fate::Slow,
         (Case::Election, Method::Forecast) if is_first => Fate::Error(Reason::Overloaded),

@@ -149,8 +149,9 @@ impl Line {
             Fate::Silence => return stay_silent().await,
             Fate::Slow => tokio::time::sleep(SLOW).await,
             // The node's own answer for a patient without a quota.
-            Fate::Behind => {
-                body = replace(body, &call.revision.beneficiary, &self.keys.patient(Case::NoDonors))
+            Fate::Behind | Fate::CutOff => {
+                let patient = entry.case().map(|case| self.keys.patient(case)).unwrap_or_default();
+                body = replace(body, &patient, &self.keys.patient(Case::NoDonors));
             }
             Fate::Answered | Fate::Stale | Fate::BeforeRestore | Fate::Hung | Fate::LostAnswer => {}
         }
@@ -258,7 +259,7 @@ impl Line {
                 let mut times = self.restore_times.lock();
                 times.show(header);
                 match entry.fate {
-                    Fate::Stale => header.age_ms = STALE_MS,
+                    Fate::Stale | Fate::CutOff => header.age_ms = STALE_MS,
                     Fate::BeforeRestore => times.show_previous(header),
                     _ => {}
                 }

@@ -94,7 +94,7 @@ async fn check(args: &CheckArgs) -> Result<Exit, CliError> {
         };
         let Some(name) = name else {
             return Err(CliError::new(Exit::Differs, tr!("the platform has not passed the check"))
-                .next(tr!("correct it, empty its table of bills, and check again")));
+                .next(tr!("correct it, delete the test patients' bills and rows, and check again")));
         };
         let export = Path::new(name.trim());
         match export::read(export) {

@@ -47,6 +47,8 @@ pub enum Fate {
     Slow,
     /// A node answers that has long been cut off.
     Stale,
+    /// The same, but it does not know the patient's donor.
+    CutOff,
     /// A node answers that has not heard of the last restore.
     BeforeRestore,
     /// A node answers that does not have the patient's quota yet.

@@ -175,7 +175,7 @@ impl Client {
             };
             let mut was_admitted = false;
             let attempt = async {
-                self.nodes.succession.admit(&target).await?;
+                self.nodes.succession.admit(&self.nodes.addresses[slot], &target).await?;
                 was_admitted = true;
                 call(target.channel.clone(), attempt_timeout).await
             };

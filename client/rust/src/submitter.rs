@@ -435,7 +435,7 @@ async fn open_stream(
     target: &Target,
     batches: ReceiverStream<EncodedStreamBatch>,
 ) -> Result<(Streaming<EncodedStreamResults>, Arc<Cluster>), Status> {
-    let cluster = client.nodes.succession.admit(target).await?;
+    let cluster = client.nodes.succession.admit(&client.nodes.addresses[target.slot], target).await?;
     let batches = client.metadata.add_to(Request::new(batches));
     let mut grpc = Grpc::new(target.channel.clone()).max_decoding_message_size(MAX_RESPONSE_BYTES);
     grpc.ready().await.map_err(|error| Status::from_error(error.into()))?;

@@ -100,7 +100,7 @@ impl<M> Subscription<M> {
         request.metadata_mut().remove("grpc-timeout");
         let succession = &self.client.nodes.succession;
         let opening = async {
-            let cluster = succession.admit(&target).await?;
+            let cluster = succession.admit(&self.client.nodes.addresses[target.slot], &target).await?;
             Ok::<_, Status>(OpenStream { slot, cluster, messages: call(ledger, request).await? })
         };
         match timeout(attempt_timeout, opening).await {

@@ -8,6 +8,7 @@ use crate::health::admin_log::LookKind;
 use crate::listener::Origin;
 use crate::service::shared::Shared;
 use crate::trust::identity::Identity;
+use ::ledger::id::KeyFingerprint;
 use ::ledger::state::{
     ApplicationNo, CaseNo, HoldNo, InstitutionRecord, OfferNo, Payee, PaymentNo, PersonNo, RecordNo,
     RefundNo, RelationNo, State,
@@ -29,6 +30,8 @@ pub(super) struct Viewer {
     pub(super) origin: Origin,
     identity: Identity,
     person: Option<Person>,
+    /// The key with which it computes ids, if it has stated one.
+    pub(super) key: Option<KeyFingerprint>,
 }
 
 /// The persons, institutions and areas that a record is about.
@@ -58,7 +61,9 @@ impl Viewer {
         let identity = Identity::of(request.extensions())?;
         let person = request.metadata().get(PERSON_METADATA).map(|value| value.to_str().unwrap_or_default());
         let person = person.map(|value| wire::person_from_proto(PERSON_METADATA, value)).transpose()?;
-        Ok(Viewer { origin: Origin::of(request.extensions()), identity, person })
+        let key = request.metadata().get(proto::KEY_FINGERPRINT);
+        let key = key.and_then(|value| wire::parse_fingerprint(value.to_str().ok()?).ok());
+        Ok(Viewer { origin: Origin::of(request.extensions()), identity, person, key })
     }
 
     pub(super) fn identity(&self) -> &Identity {

@@ -17,6 +17,8 @@ use tonic::body::Body;
 use tonic::codegen::{Service, http};
 use tonic::server::NamedService;
 
+const GET_PERSON_KEYS: &str = "/gongji.v1.Query/GetPersonKeys";
+
 /// A service that gets no call with a wrong key.
 #[derive(Clone)]
 pub(super) struct WithKeyCheck<S>(pub S, pub Arc<Shared>);
@@ -44,6 +46,7 @@ where
         };
         let stated = wire::parse_fingerprint(stated.to_str().unwrap_or_default());
         let sender = Identity::of(request.extensions());
+        let asks_for_keys = request.uri().path() == GET_PERSON_KEYS;
         let shared = self.1.clone();
         // The call does nothing until it is awaited.
         let call = self.0.call(request);
@@ -51,7 +54,8 @@ where
             let checked = async {
                 let problem = "must be the 8 hex digits of the fingerprint of a pseudonymisation key";
                 let stated = stated.map_err(|_| status::bad_field(proto::KEY_FINGERPRINT, problem))?;
-                check(&shared, stated, &sender?).await
+                check(&shared, stated, &sender?).await?;
+                if asks_for_keys { Ok(()) } else { ensure_in_use(&shared).await }
             };
             match checked.await {
                 Ok(()) => call.await,
@@ -73,7 +77,24 @@ async fn check(shared: &Shared, stated: KeyFingerprint, sender: &Identity) -> Re
             return Ok(());
         }
     }
+    Err(refusal(shared, stated, sender, ""))
+}
 
+/// Sends the caller to its other nodes if the ledger has neither a key nor a person. Then `cluster init` was run in place of
+/// `add-learner`, or `scheme start` is missing.
+async fn ensure_in_use(shared: &Shared) -> Result<(), Status> {
+    let is_empty = shared.read(|state| state.person_keys.get(()).is_none() && state.persons.is_empty());
+    if is_empty.await? {
+        return Err(status::status(
+            Reason::NotFormed,
+            "this node's ledger is empty, and its scheme has not started",
+        ));
+    }
+    Ok(())
+}
+
+/// Counts and logs the refusal of a key.
+pub(super) fn refusal(shared: &Shared, stated: KeyFingerprint, sender: &Identity, message: &str) -> Status {
     let due = shared.counters.wrong_person_keys.lock().record();
     if let Some(count) = due {
         let (sender, fingerprint) = (sender.with_serial(), wire::format_fingerprint(stated));
@@ -84,5 +105,5 @@ async fn check(shared: &Shared, stated: KeyFingerprint, sender: &Identity) -> Re
             "a client has another pseudonymisation key than the ledger"
         );
     }
-    Err(status::status(Reason::WrongPersonKey, ""))
+    status::status(Reason::WrongPersonKey, message)
 }

@@ -3,12 +3,13 @@
 use crate::family::{FATHER, HOSPITAL, bind, populate, yuan};
 use crate::http::Http;
 use crate::single_node::{address, settings};
-use crate::support::single_node;
+use crate::support::{client_of, form_cluster, single_node, stop, wait_for};
 use client::v1::SetPersonKeys;
 use client::{Client, Consistency, Error, KeyStatus, Reason};
 use node::Node;
 use serde_json::{Value, json};
 
+const STRANGER: &str = "6f9619ff-8b86-4011-b42d-00c04fc96499";
 const OLD_KEY: &str = "0000000a";
 const NEW_KEY: &str = "0000000b";
 
@@ -45,6 +46,28 @@ async fn a_new_node_sends_every_caller_to_the_others() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_that_has_founded_its_own_ledger_is_passed_over() {
+    let (_stray_dir, stray) = single_node().await;
+    let mut http = Http::of(&stray.node).await;
+    for (path, body) in calls_of_a_platform(&stray.id().to_string()) {
+        let (code, answer) = http.post(path, &[(proto::KEY_FINGERPRINT, OLD_KEY)], &body).await;
+        assert_eq!(code, 503, "{path}: {answer}");
+    }
+    assert_eq!(stray.client.key_status(OLD_KEY).await.expect("an answer"), KeyStatus::NoneRecorded);
+
+    let dir = tempfile::tempdir().expect("a folder");
+    let (nodes, real) = form_cluster(dir.path(), &[11_000_001, 44_000_001]).await;
+    let ledger = real.server_info().await.expect("an answer").ledger;
+    for node in &nodes {
+        let has_it = async || client_of(node).server_info().await.ok().filter(|info| info.ledger == ledger);
+        wait_for("the ledger's id", has_it).await;
+    }
+    let client = Client::connect_lazy([&stray.node, &nodes[0], &nodes[1]].map(address)).expect("addresses");
+    assert_eq!(client.server_info().await.expect("an answer").ledger, ledger);
+    stop(nodes).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_key_is_refused_once_the_ledger_has_only_others() {
     let (_dir, cluster) = single_node().await;
     populate(&cluster, yuan("500.00")).await;
@@ -58,6 +81,9 @@ async fn a_key_is_refused_once_the_ledger_has_only_others() {
     assert_eq!(status(OLD_KEY).await, KeyStatus::NoneRecorded);
     record(&[OLD_KEY, NEW_KEY]).await;
     assert_eq!([status(OLD_KEY).await, status(NEW_KEY).await], [KeyStatus::Recorded; 2]);
+    let finds = async |key, person| cluster.client.with_person_key(key).check_donors(person).await.is_ok();
+    assert!(finds(OLD_KEY, STRANGER).await && finds(NEW_KEY, FATHER).await);
+    assert!(!finds(NEW_KEY, STRANGER).await, "her id may not have been changed yet");
     record(&[NEW_KEY]).await;
     assert_eq!(status(OLD_KEY).await, KeyStatus::Foreign);
     let refused = cluster.client.with_person_key(OLD_KEY).check_donors(FATHER).await;

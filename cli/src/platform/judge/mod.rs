@@ -40,9 +40,11 @@ const TESTS: &[Test] = &[
     nodes::repeated_final_error,
     nodes::no_pause,
     nodes::timer_stays_away,
+    nodes::impatient_timer,
     requests::not_asked,
     requests::needless_call,
     requests::trusted_local_forecast,
+    requests::trusted_stale_check,
     rows::ignored_higher_revision,
     bills::refusal_taken_as_done,
     bills::unpromised_aid,
@@ -123,7 +125,8 @@ impl<'a> Evidence<'a> {
             return Verdict::NotPlayed(tr!("The export has no bill of this patient."));
         }
         let missing =
-            restores::missing(self).or_else(|| night::missing(self)).or_else(|| self.missing_revision());
+            restores::missing(self).or_else(|| night::missing(self)).or_else(|| nodes::missing_timer(self));
+        let missing = missing.or_else(|| self.missing_revision());
         missing.map_or(Verdict::Right, Verdict::NotPlayed)
     }
 

@@ -153,3 +153,25 @@ pub fn timer_stays_away(evidence: &Evidence) -> Option<String> {
         tr!("The timer's query began at node {}. Begin it at your own node, so that the instance returns there.", query.node + 1)
     })
 }
+
+/// The timer's last query that has met a silent node in `silent-timer`, and the query that has followed.
+fn silent_query<'a>(evidence: &Evidence<'a>) -> Option<(&'a Entry, Option<&'a Entry>)> {
+    let since = evidence.calls().next()?.at;
+    let queries = || evidence.notes.calls.iter().filter(|entry| entry.is(Method::Restore));
+    let last = queries().rfind(|entry| entry.at > since && entry.fate == Fate::Silence)?;
+    Some((last, queries().find(|next| next.at > last.at)))
+}
+
+pub fn impatient_timer(evidence: &Evidence) -> Option<String> {
+    let (silent, next) = silent_query(evidence).filter(|_| evidence.case == Case::SilentTimer)?;
+    let goes_on =
+        next.is_some_and(|next| next.node != silent.node && next.at < silent.at + TRY_BUDGET + TOLERANCE);
+    (!goes_on).then(|| {
+        tr!("The timer's query was given up before it had reached the third node. {}", evidence.case.advice())
+    })
+}
+
+pub fn missing_timer(evidence: &Evidence) -> Option<String> {
+    (evidence.case == Case::SilentTimer && silent_query(evidence).is_none())
+        .then(|| tr!("The timer has not run right after the bill."))
+}

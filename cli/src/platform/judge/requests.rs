@@ -214,16 +214,9 @@ pub fn needless_call(evidence: &Evidence) -> Option<String> {
     let was_sent = evidence.revisions().next().is_some();
     let has_gone_on = transactions(evidence).next().is_some();
     match evidence.case {
-        Case::NoDonors
-            if has_gone_on
-                || evidence
-                    .calls()
-                    .any(|entry| Some(entry.node) != evidence.calls().next().map(|first| first.node)) =>
-        {
-            Some(tr!(
-                "A patient without donors had to wait for more calls. Believe has_no_donors at any age."
-            ))
-        }
+        Case::NoDonors if has_gone_on => Some(tr!(
+            "A patient without donors had to wait for a forecast. Believe an old has_no_donors if no node has a newer answer."
+        )),
         Case::SilentNode | Case::OtherKey if has_gone_on => {
             Some(tr!("The message went on although the donor check had no answer. Take cash at once."))
         }
@@ -244,8 +237,29 @@ pub fn trusted_local_forecast(evidence: &Evidence) -> Option<String> {
     })
 }
 
+pub fn trusted_stale_check(evidence: &Evidence) -> Option<String> {
+    (evidence.calls().next_back()?.fate == Fate::CutOff)
+        .then(|| tr!("A node that was cut off has denied the donors. {}", Case::CutOffNode.advice()))
+}
+
+/// The donor checks for unknown ids tell a wrong id from a call that was left out.
 pub fn not_asked(evidence: &Evidence) -> Option<String> {
-    evidence.calls().next().is_none().then(|| {
-        tr!("The ledger was not asked about this patient. Compute the id with the check's key, and export only this check's bills.")
+    if evidence.calls().next().is_some() {
+        return None;
+    }
+    let checks = || evidence.notes.calls.iter().filter(|entry| entry.is(Method::CheckDonors));
+    let has_found = |is_found: bool| checks().any(|entry| entry.case().is_some() == is_found);
+    Some(match (has_found(true), has_found(false)) {
+        (true, false) => tr!(
+            "The ledger was not asked about this patient, but about others. Ask it for every bill, also right after a failure, and export only this check's bills."
+        ),
+        (true, true) if evidence.case.certno().ends_with('X') => {
+            tr!(
+                "The id of this patient is wrong, and her number ends in X. Write that in upper case before you compute the id."
+            )
+        }
+        _ => tr!(
+            "The ledger was not asked about this patient. Compute the id with the check's key, and export only this check's bills."
+        ),
     })
 }

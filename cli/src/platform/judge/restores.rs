@@ -35,7 +35,7 @@ pub fn missed_restore(evidence: &Evidence) -> Option<String> {
     let holds_quota = super::rows::held_quota(&evidence.about(Case::LostAnswer)).is_some();
     let cause = match case {
         _ if misses(Case::Restore) && passes(Case::LongRestore) => tr!(
-            "It is sent if lost_after lies nine hours back, so you read that time too late. It is in UTC: compare it with changed in one time zone, and subtract five minutes."
+            "It is sent if lost_after lies nine hours back, so your comparison with changed is hours off. It is in UTC: compare both as times, not as text, in one time zone, and subtract five minutes."
         ),
         _ if misses(Case::LongRestore) && passes(Case::Restore) && case != Case::IdleRestore => {
             tr!(

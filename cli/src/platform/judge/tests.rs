@@ -159,3 +159,32 @@ fn the_restores_together_tell_why_a_bill_was_not_sent_again() {
         }
     }
 }
+
+#[test]
+fn a_patient_without_a_call_tells_a_wrong_id_from_a_skipped_ledger() {
+    let with_x = *Case::ALL.iter().rfind(|case| case.certno().ends_with('X')).expect("a number ends in X");
+    let mut play = Play::new();
+    play.settle(Case::Pay);
+    assert_names(&play.verdict(with_x, (SHARE, 0), 0), "also right after a failure");
+    play.call(with_x, Method::CheckDonors, "", 0, 0).patient = None;
+    assert_names(&play.verdict(with_x, (SHARE, 0), 0), "ends in X");
+}
+
+#[test]
+fn a_denial_of_a_node_that_is_cut_off_must_not_end_the_message() {
+    let mut play = Play::new();
+    play.call(Case::CutOffNode, Method::CheckDonors, "", 0, 0).fate = Fate::CutOff;
+    assert_names(&play.verdict(Case::CutOffNode, (SHARE, 0), 0), "ask the other nodes");
+}
+
+#[test]
+fn the_timer_must_reach_the_third_node() {
+    let mut play = Play::new();
+    play.settle(Case::SilentTimer);
+    for (node, fate) in [Fate::Silence, Fate::Silence, Fate::Answered].into_iter().enumerate() {
+        let query = play.call(Case::SilentTimer, Method::Restore, "", 0, 0);
+        (query.node, query.fate, query.patient) = (node, fate, None);
+        let verdict = play.verdict(Case::SilentTimer, (SHARE, SHARE), SHARE);
+        assert_eq!(verdict == "right", fate == Fate::Answered, "{verdict}");
+    }
+}

@@ -7,6 +7,9 @@
 //! A rehearsal's cluster beside the real one looks just like a successor beside an old cluster that has come back. So a restored
 //! cluster replaces another one only if that has no quorum when the client first meets the restored one. Otherwise the two are
 //! rivals, and the client uses neither for as long as it lives.
+//!
+//! An address may also lead to another ledger, as after a `cluster init` in place of `add-learner`. The client uses only the
+//! ledger that has the most addresses.
 
 use super::{Target, connect_apart};
 use crate::trust::Keyring;
@@ -80,13 +83,22 @@ struct Seen {
     restored: BTreeMap<Cluster, Survey>,
     /// The address of a node that had a quorum although its cluster was restored elsewhere.
     rival: Option<String>,
-    /// The answers to the survey.
+    /// The cluster that each address has last named.
     by_address: BTreeMap<String, Cluster>,
 }
 
 impl Seen {
     fn is_replaced(&self, cluster: &Cluster) -> bool {
         self.restored.keys().any(|restored| restored.replaces(cluster))
+    }
+
+    /// True if another ledger has as many addresses as this one.
+    fn is_outvoted(&self, cluster: &Cluster) -> bool {
+        let ledgers =
+            || self.by_address.values().map(|seen| &seen.ledger).filter(|ledger| !ledger.is_empty());
+        let votes = |wanted: &String| ledgers().filter(|ledger| *ledger == wanted).count();
+        let mut others = ledgers().filter(|ledger| **ledger != cluster.ledger);
+        others.any(|other| (1..=votes(other)).contains(&votes(&cluster.ledger)))
     }
 }
 
@@ -150,15 +162,19 @@ impl Succession {
     }
 
     /// Returns the cluster of a node, unless a restore has replaced it. Nothing else may be sent to the node before.
-    pub(crate) async fn admit(self: &Arc<Self>, target: &Target) -> Result<Arc<Cluster>, Status> {
+    pub(crate) async fn admit(
+        self: &Arc<Self>,
+        address: &str,
+        target: &Target,
+    ) -> Result<Arc<Cluster>, Status> {
         let cluster = match target.cluster() {
             Some(cluster) => cluster,
-            None => self.identify(target).boxed().await?,
+            None => self.identify(address, target).boxed().await?,
         };
         self.check(&cluster).map(|()| cluster)
     }
 
-    async fn identify(self: &Arc<Self>, target: &Target) -> Result<Arc<Cluster>, Status> {
+    async fn identify(self: &Arc<Self>, address: &str, target: &Target) -> Result<Arc<Cluster>, Status> {
         self.survey().await;
         let cluster = match Cluster::ask(target.channel.clone()).await {
             // This is no node's port for clients, which the call itself will report.
@@ -166,6 +182,9 @@ impl Succession {
             answer => answer?,
         };
         self.note(&cluster);
+        if self.addresses.iter().any(|own| own == address) {
+            self.seen().by_address.insert(address.to_owned(), cluster.clone());
+        }
         self.wait_for_rivals().await;
         let cluster = Arc::new(cluster);
         // A node may join a cluster while the connection lasts.
@@ -175,7 +194,7 @@ impl Succession {
         Ok(cluster)
     }
 
-    /// Fails if a restore has replaced a cluster, or if there are rivals. Streams call this for each message.
+    /// Fails if a restore has replaced a cluster, if there are rivals, or if it has another ledger. Streams call this for each message.
     pub(crate) fn check(&self, cluster: &Cluster) -> Result<(), Status> {
         if self.seen().rival.is_some() {
             return Err(Status::unavailable(
@@ -185,6 +204,11 @@ impl Succession {
         if self.seen().is_replaced(cluster) {
             return Err(Status::unavailable(
                 "the node belongs to a cluster that a restore has replaced: stop that node",
+            ));
+        }
+        if self.seen().is_outvoted(cluster) {
+            return Err(Status::unavailable(
+                "the addresses lead to different ledgers: remove or replace the wrong node",
             ));
         }
         Ok(())
@@ -208,6 +232,19 @@ impl Succession {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_the_ledger_with_the_most_addresses_is_used() {
+        let cluster = |ledger: &str| Cluster { ledger: ledger.into(), id: ledger.into() };
+        for (ledgers, used) in
+            [(["2", "1", "1"], [true, false]), (["2", "1", ""], [false; 2]), (["1", "", ""], [true; 2])]
+        {
+            let by_address =
+                ["a", "b", "c"].map(String::from).into_iter().zip(ledgers.map(cluster)).collect();
+            let seen = Seen { by_address, ..Seen::default() };
+            assert_eq!(["1", "2"].map(|ledger| !seen.is_outvoted(&cluster(ledger))), used, "{ledgers:?}");
+        }
+    }
 
     #[test]
     fn only_a_later_restore_of_the_same_ledger_replaces_a_cluster() {

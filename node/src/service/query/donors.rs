@@ -2,6 +2,7 @@
 
 use super::{Answered, QueryCall, invalid_field};
 use crate::health::admin_log::LookKind;
+use crate::service::person_key;
 use ::ledger::query::history::payments;
 use proto::v1 as pb;
 
@@ -21,6 +22,13 @@ impl QueryCall<'_> {
             // A message that is sent again must find its payment, even if the relation has ended since.
             response.may_have_aid =
                 !response.has_no_donors || payments(&state, person, None).next().is_some();
+        } else if let Some(&[first, second]) = state.person_keys.get(()).map(Vec::as_slice)
+            && self.viewer.key == Some(second)
+            && first != second
+        {
+            // She may have an id under the first key only.
+            let message = "while the key is changed, only the first of the two keys finds every person";
+            return Err(person_key::refusal(self.shared, second, self.viewer.identity(), message));
         }
         drop(state);
 

@@ -4,6 +4,7 @@ import com.google.protobuf.Message;
 import com.google.protobuf.Parser;
 import gongji.client.LedgerException.Kind;
 import gongji.v1.Caller;
+import gongji.v1.CheckDonorsResponse;
 import gongji.v1.GetReceiptRequest;
 import gongji.v1.GetReceiptResponse;
 import gongji.v1.Reason;
@@ -17,6 +18,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 
 /**
@@ -28,6 +30,8 @@ import java.util.function.Consumer;
  * share their connections with this one.
  */
 public final class Client extends Calls implements LedgerClient {
+    /** A node that has not heard from the leader for longer may be cut off, or belong to a cluster that a restore has replaced. */
+    static final long MAX_AGE_MS = 2000;
     /** The most bytes of one transaction. */
     private static final int TRANSACTION_BYTES_MAX = 1 << 20;
     /** The longest silence of a node between two parts of a list. */
@@ -163,11 +167,24 @@ public final class Client extends Calls implements LedgerClient {
 
     @Override
     <T> T query(String path, Message request, Parser<T> parser) throws LedgerException {
+        AtomicReference<T> stale = new AtomicReference<>();
         try {
-            return retry().run(node -> nodes.ask(node, path, request, reader(), parser));
+            return retry().run(node -> {
+                T answer = nodes.ask(node, path, request, reader(), parser);
+                if (!policy.hasOneRound || !isStaleDenial(answer)) return answer;
+                stale.set(answer);
+                throw Failure.unsent("the node has no leader, and may not know of a new donor");
+            });
         } catch (Retry.GivenUp end) {
+            if (stale.get() != null) return stale.get();
             throw end.ofQuery();
         }
+    }
+
+    private static boolean isStaleDenial(Object answer) {
+        if (!(answer instanceof CheckDonorsResponse)) return false;
+        CheckDonorsResponse donors = (CheckDonorsResponse) answer;
+        return donors.getHasNoDonors() && donors.getHeader().getAgeMs() > MAX_AGE_MS;
     }
 
     /** No other node can continue a list, so only its beginning is tried again. */

@@ -39,7 +39,7 @@ public interface LedgerClient extends LedgerCalls, AutoCloseable {
     /** Returns a client whose calls begin at the first address. If that node answers, all clients that share it return there. */
     LedgerClient fromFirstNode();
 
-    /** Returns a client that gives a call up when it has tried each node once. */
+    /** Returns a client that gives a call up when it has tried each node once. It takes a stale "no donors" only as the last resort. */
     LedgerClient inOneRound();
 
     /**

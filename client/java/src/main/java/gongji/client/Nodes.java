@@ -69,7 +69,7 @@ final class Nodes {
         Exchange exchange = new Exchange(link, "/gongji.v1.Cluster/ServerInfo", Empty.getDefaultInstance(), Collections.emptyMap(), 0);
         try {
             Cluster cluster = Cluster.of(await(turn, link, exchange, () -> exchange.only(Empty.parser())));
-            succession.note(cluster);
+            succession.note(link.address, cluster);
             // A node may join a cluster while the connection lasts.
             if (!cluster.ledger.isEmpty()) exchange.wire.cluster = cluster;
             return cluster;

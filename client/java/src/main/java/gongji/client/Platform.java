@@ -43,8 +43,6 @@ public final class Platform {
     /** The statements that upgrade the tables of version 0.7.0. */
     public static final List<String> SCHEMA_UPGRADE = Schema.UPGRADE;
 
-    /** A node that has not heard from the leader for longer may be cut off, or belong to a cluster that a restore has replaced. */
-    private static final long MAX_AGE_MS = 2000;
     private static final Consistency LOCAL = Consistency.newBuilder().setLocal(Local.getDefaultInstance()).build();
     private static final Consistency LINEARIZABLE = Consistency.getDefaultInstance();
     /** The time after which the timer seldom has to wait for a row's lock. */
@@ -206,12 +204,11 @@ public final class Platform {
 
     private Aid dryRun(Connection transaction, Bill bill, BigDecimal share, long deadline) {
         try {
-            // An answer counts at any age: if the node is cut off, no relative could pay anyway.
             CheckDonorsResponse donors = ledger.checkDonors(bill.person, deadline);
             if (donors.getHasNoDonors() || share.signum() == 0) return Aid.NONE;
             noteRestore(donors.getHeader());
             // A settlement gets its aid from the revision, so it needs the leader's forecast only to believe that there is none.
-            boolean isLocal = transaction != null && donors.getHeader().getAgeMs() <= MAX_AGE_MS;
+            boolean isLocal = transaction != null && donors.getHeader().getAgeMs() <= Client.MAX_AGE_MS;
             ForecastResponse forecast;
             do {
                 mendFor(transaction, bill.person, deadline);
