@@ -286,3 +286,24 @@ fn a_row_says_where_its_money_went() {
     let none = page(&stage.state, Month::new(2026, 2).expect("a month"), None, None, UNLIMITED);
     assert!(none.rows.is_empty() && none.next.is_none());
 }
+
+#[test]
+fn a_payer_of_a_raised_bill_numbers_its_row_as_the_payee_does() {
+    let mut stage = Stage::new();
+    let commands = [
+        "world",
+        "activate-rules level=8",
+        "insure daughter employee suzhou 100",
+        "insure son employee hefei 200",
+        "insure father resident zhengzhou 0",
+        "relate R daughter father parent 100",
+        "revise-bill bill=A revision=1 beneficiary=father amount=100",
+        "relate S son father parent 200",
+        "revise-bill bill=A revision=2 beneficiary=father amount=300",
+    ];
+    stage.run(&commands).expect("the commands are known");
+    let rows_of = |code| movements(&stage.state, stage.state.time().month(), Province::new(code), UNLIMITED);
+    let [anhui, henan] = [34, 41].map(rows_of);
+    assert_eq!(anhui.len(), 1, "the son pays 200");
+    assert_eq!((henan.last(), anhui[0].line), (anhui.first(), 2));
+}

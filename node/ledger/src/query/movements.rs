@@ -8,7 +8,7 @@
 
 use crate::command::Invoice;
 use crate::decision::Skipped;
-use crate::id::{Area, CaseId, FileNumber, Institution, PaymentId, Position, Province, RelationId};
+use crate::id::{Area, CaseId, FileNumber, Institution, PaymentId, Position, Province, RefundId, RelationId};
 use crate::money::Fen;
 use crate::stamp::{Day, Month, Stamp};
 use crate::state::{
@@ -188,6 +188,13 @@ pub fn page_of(
             return MovementPage { rows, next: last };
         }
         let mut collector = MovementCollector { state, position, at: Stamp(0), rows: Vec::new() };
+        // A payer may be a party to the new payment alone. The rows of the refund still come first in its numbers.
+        if let ([Source::Payment(record)], Selection::Areas(_)) = (&sources[..], selection)
+            && record.bill().is_some()
+            && let Some(refund) = state.refunds.get(RefundId(position))
+        {
+            collector.add_refund(refund);
+        }
         for source in sources {
             match source {
                 Source::Payment(record) => collector.add_payment(record),
