@@ -97,8 +97,8 @@ export const en = {
   },
   premium: {
     which: 'Premium', RESIDENT: 'Resident insurance for {year}', CARE: 'Long-term care for {year}', tariff: 'The tariff is {amount} yuan',
-    any: 'There is no fixed tariff, so you give the amount', amount: 'Amount (yuan)',
-    none: "This person has no premium to pay here for this year or the next. To pay a relative's, set a quota. The relative's agency then pays it from the relative's page.",
+    amount: 'Amount after subsidies, if below the tariff (yuan)',
+    none: "This person has no premium with a tariff here, for this year or the next. To pay a relative's, set a quota. The relative's agency then pays it from the relative's page.",
   },
   correct: {
     kind: 'What has happened?', card: 'The right or new number', same: 'That is the present number, so there is nothing to correct.',

@@ -465,7 +465,7 @@ impl QueryRunner {
         }
 
         let text = match premium {
-            Premium::Resident => tr!("none set: any amount"),
+            Premium::Resident => tr!("none set"),
             Premium::Care => tr!("none set: not offered"),
         };
         Ok(QueryResult { response, text })

@@ -4,6 +4,7 @@ use crate::cli_error::{CliError, Exit};
 use crate::person_key::read_first_key;
 use crate::scheme::key::{self, demand_done};
 use crate::scheme::start::has_money;
+use crate::scheme::tariffs::{list_missing_tariffs, registered_provinces};
 use client::trust::Purpose;
 use client::{Caller, Client, Prepared};
 use ledger::level;
@@ -85,7 +86,7 @@ async fn finalize(nodes: &Nodes, without: &[u64], key: Option<&Path>) -> Result<
             demand_done(outcome?)?;
         }
         show::line(tr!("rules of level {level} are in force", newest));
-        if (status.rule_level + 1..=newest.into()).contains(&level::TARIFFS_BIND.into()) {
+        if (status.rule_level + 1..=newest.into()).contains(&level::PREMIUMS_NEED_TARIFF.into()) {
             list_missing_tariffs(&nation).await?;
         }
     } else if key.is_none() {
@@ -118,35 +119,6 @@ async fn choices_of_the_ledger(nation: &Client, in_force: u32) -> Result<Vec<Pre
         demand_done(nation.activate_rules(level::OUTSIDE_ACCOUNTS).send().await?)?;
     }
     Ok(choices)
-}
-
-/// Names the areas whose premiums the app cannot pay.
-async fn list_missing_tariffs(nation: &Client) -> Result<(), CliError> {
-    let mut years: BTreeMap<u32, Vec<String>> = BTreeMap::new();
-    for province in registered_provinces(nation).await? {
-        for v1::MissingTariff { area, year } in province.missing_tariffs {
-            years.entry(year).or_default().push(area);
-        }
-    }
-    for (year, areas) in years {
-        show::line(tr!(
-            "the app pays no resident premium of {year} in these areas, until their provinces send set_tariff: {areas}",
-            year,
-            areas.join(" ")
-        ));
-    }
-    Ok(())
-}
-
-async fn registered_provinces(nation: &Client) -> Result<Vec<v1::Province>, CliError> {
-    let mut registered = Vec::new();
-    for province in provinces::PROVINCES {
-        match nation.province(province.code.to_string()).await {
-            Err(client::Error::Absent { .. }) => {}
-            found => registered.push(found?.value),
-        }
-    }
-    Ok(registered)
 }
 
 async fn fetch_status(nodes: &Nodes) -> Result<v1::StatusResponse, CliError> {

@@ -28,6 +28,8 @@ use workload::month_of;
 pub const LINE_CERTS: &str = "line";
 /// The ledger begins this long ago, because its settings must be announced before they apply.
 const SETUP_LAG: Duration = Duration::from_secs(7_200);
+/// The resident premium of the patients' area.
+const TARIFF: &str = "400.00";
 const DAY: Duration = Duration::from_secs(86_400);
 /// The part of a bill that is recovered.
 const RECOVERED: &str = "100.00";
@@ -166,6 +168,17 @@ impl TestLedger {
             };
             requests.push((Caller::province(province), Call::SetAccountKeeping(keeping)));
         }
+        let year = u32::from(node::host::clock::now().month().year);
+        requests.extend([year, year + 1].map(|year| {
+            let tariff = v1::SetTariff {
+                area: self.place.area.into(),
+                premium: v1::Premium::Resident.into(),
+                year,
+                effective,
+                tariff: Some(v1::set_tariff::Tariff::Exactly(TARIFF.into())),
+            };
+            (Caller::National, Call::SetTariff(tariff))
+        }));
         testbed::setup::submit(&client, Some(&history), requests, &[]).await.map(drop)
     }
 

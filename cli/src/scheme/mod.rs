@@ -6,6 +6,7 @@
 
 pub mod key;
 pub mod start;
+pub mod tariffs;
 mod terms;
 
 use crate::cli_error::{CliError, Exit};

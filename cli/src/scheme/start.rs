@@ -71,6 +71,7 @@ pub(super) async fn run(args: &StartArgs) -> Result<Exit, CliError> {
         missing.openings.len(),
         missing.keeping.len()
     ));
+    super::tariffs::list_missing_tariffs(&client).await?;
     Ok(Exit::Done)
 }
 

@@ -220,8 +220,8 @@ impl Client {
         ask!(self.get_policy(request) -> policy).found("policy")
     }
 
-    /// An area's tariffs for a premium of a year. None before the first tariff. Then a resident
-    /// premium may have any amount, and long-term care insurance is not offered.
+    /// An area's tariffs for a premium of a year. None before the first tariff. Then no premium can
+    /// be paid.
     pub async fn tariff(
         &self,
         area: impl Into<String>,

@@ -327,3 +327,19 @@ pub const KEEPER_STOPS_ACCOUNT: u16 = 9;
 
 /// The ledger notes the exports of every table, and those that have failed (rule `person-export`).
 pub const EXPORT_TABLES: u16 = 10;
+
+/// No binding moves a person who has a relation. In her gap, an insurer may bill her resident premium (rules
+/// `relation-enrolment` and `person-between-jobs`).
+pub const BINDINGS_KEEP_RELATIONS: u16 = 10;
+
+/// A stopped resident insurance that continues in the same province is a move (rule `move-new-job`).
+pub const RESIDENTS_MOVE: u16 = 10;
+
+/// Every new premium needs a tariff with an amount (rule `premium-kinds`).
+pub const PREMIUMS_NEED_TARIFF: u16 = 10;
+
+/// No move turns a suspension from below level 9 into a stop of the account (rule `suspension-account`).
+pub const SUSPENSIONS_KEEP_KIND: u16 = 10;
+
+/// No undoing raises a month's direct aid above the highest limit of that month (rule `direct-month`).
+pub const LIMITS_BOUND_UNDOING: u16 = 10;

@@ -86,7 +86,7 @@ pub use payment::{
 };
 pub use person::{Account, Last, PersonRecord};
 pub use relation::{
-    Counter, Direct, End, GrantRecord, OfferRecord, OfferState, RelationRecord, RelationState,
+    Counter, Direct, End, GrantRecord, MonthBound, OfferRecord, OfferState, RelationRecord, RelationState,
 };
 pub(crate) use requests::Forgotten;
 pub use requests::{Identity, RequestRecord, Requests};

@@ -335,7 +335,7 @@ fn a_mark_that_does_not_fit_its_record_is_found() {
     assert_detected(NoSurvivors, |state| {
         let limits = DirectLimits::default();
         relation(state, "R5").direct =
-            Some(Box::new(Direct { limits, month: state.month, spent: fen(0), others: None }));
+            Some(Box::new(Direct { limits, month: state.month, spent: fen(0), others: None, bounds: None }));
         state.provinces.get_or_default(area(410_100).province()).direct_sweep = Some(DirectSweep::Done);
     });
 }

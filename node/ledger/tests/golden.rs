@@ -192,6 +192,9 @@ fn book_fields(state: &State) -> Vec<(String, Vec<u8>)> {
     let account_stop = state.persons.iter().find_map(|(_, person)| person.suspended.clone());
     let (_, relation) = state.relations.iter().next().expect("a relation");
     let reclaimable = Some(Box::new(fen(3).into()));
+    let direct = relation.direct.clone().expect("direct aid");
+    let bounds =
+        Some(vec![ledger::state::MonthBound { month: direct.month, highest: fen(8), spent: fen(7) }]);
     let replaced = Some(ledger::state::Recoveries { sum: fen(1), ceiling: fen(2) });
     let direct_sweep = Some(DirectSweep::Examined(1_000));
     let export =
@@ -219,6 +222,7 @@ fn book_fields(state: &State) -> Vec<(String, Vec<u8>)> {
         ),
         ("institution.caught_up".into(), encode(&institution)),
         ("ReportExport.digest".into(), encode(&Call::from(export))),
+        ("direct.bounds".into(), encode(&ledger::state::Direct { bounds, ..*direct })),
     ]
 }
 

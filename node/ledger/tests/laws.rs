@@ -183,7 +183,7 @@ fn retained_money_is_there_for_its_undoing() {
 
 /// `LAWS_TRANSACTIONS` sets its size.
 #[test]
-fn the_laws_of_money_hold_at_level_9() {
+fn the_laws_of_money_hold_from_level_9_on() {
     let mut coverage = Coverage::new();
     let mut checked = 0;
     let mut deductions = 0;
@@ -192,7 +192,7 @@ fn the_laws_of_money_hold_at_level_9() {
         let replay = format!(
             "LAWS_SEED={world} LAWS_TRANSACTIONS=1 cargo test --workspace --test ledger laws::the_laws_of_money"
         );
-        let laws = play_world_of_money(world, 9, &mut coverage)
+        let laws = play_world_of_money(world, if world % 4 == 0 { 9 } else { 10 }, &mut coverage)
             .unwrap_or_else(|law| panic!("{law}\nreplay: {replay}"));
         checked += laws.checked;
         deductions += laws.deductions;

@@ -23,7 +23,8 @@ async fn a_platform_finds_its_bills_with_their_payments_and_nobody_elses() {
     let recovery = pb::Recover { payment: last, amount: Some("20.00".into()), file: "R-1".into() };
     cluster.done(cluster.acting_as(Caller::agency(ZHENGZHOU)).call(recovery)).await;
     let insurer = platform.acting_as(Caller::agency(ZHENGZHOU));
-    let year = crate::family::month(cluster)[..4].parse().expect("a year");
+    let year: u32 = crate::family::month(cluster)[..4].parse().expect("a year");
+    cluster.set_tariff(ZHENGZHOU, year as u16, "400.00").await;
     let premium = insurer.revise_bill("S/1", 4, FATHER, yuan("400.00"));
     cluster.done(premium.with(|bill| (bill.premium, bill.year) = (pb::Premium::Resident.into(), year))).await;
 

@@ -120,6 +120,14 @@ impl SingleNode {
         UNIX_EPOCH + Duration::from_millis(self.clock.now().0)
     }
 
+    /// Sets an area's resident premium of a year, and lets it take effect.
+    pub async fn set_tariff(&self, area: &str, year: u16, amount: &str) {
+        let soon = self.now() + Duration::from_secs(1);
+        let tariff = self.national().set_tariff(area, client::Premium::Resident, year, soon);
+        self.done(tariff.exactly(amount.parse().expect("an amount"))).await;
+        self.later(Duration::from_secs(2));
+    }
+
     /// Advances the node's clock.
     pub fn later(&self, by: Duration) {
         set(&self.clock, self.clock.now().0 + by.as_millis() as u64);

@@ -201,6 +201,7 @@ async fn a_draft_is_outdated_when_its_money_would_differ() {
     li.carry_out(json!({"set_quota": {"relation": relation, "amount": "100.00"}})).await;
     let cluster = &ledger.secured.cluster;
     let year = cluster.clock.now().month().year + 1;
+    cluster.set_tariff("320500", year, "400.00").await;
     let premium = json!({"pay_premium": {"beneficiary": person, "premium": "PREMIUM_RESIDENT", "year": year, "amount": "400.00"}});
     let cash = |item: &Value, part: &str| item["steps"][0][part]["events"][0]["settled"]["cash"].clone();
     let stale_premium = li.draft(premium.clone()).await;

@@ -79,8 +79,8 @@ impl Client {
         Call::new(self, pb::ReportCaughtUp { province: province.into(), ..Default::default() })
     }
 
-    /// Sets an area's tariff for a premium of a year, from a date on. Any amount is allowed, unless
-    /// you use [`Call::exactly`] or [`Call::not_offered`].
+    /// Sets an area's tariff for a premium of a year, from a date on. Name its amount with
+    /// [`Call::exactly`], or use [`Call::not_offered`].
     pub fn set_tariff(
         &self,
         area: impl Into<String>,

@@ -180,8 +180,8 @@ impl LookUp<'_> {
             Some(enrolment @ Change::Enrol { kind: ChangeKind::Arrived | ChangeKind::Enrolled, .. })
                 if presence != Presence::NotEnrolled =>
             {
-                let new_job = self.new_job(row, presence).await?;
-                if let NewJob::Moves(changes) = new_job {
+                let continuation = self.continuation(row, presence).await?;
+                if let Continuation::Moves(changes) = continuation {
                     return Ok(changes.map(|changes| Plan::Changes { line: *line, changes }).into());
                 }
                 match self.update.agency.forecast(enrolment.call(self.id())).await? {
@@ -190,7 +190,7 @@ impl LookUp<'_> {
                         ends_relations |=
                             events.any(|event| matches!(event.kind, Some(Kind::RelationReleased(_))));
                     }
-                    outcome => return Ok(plan_after_refusal(&outcome, row, &new_job).into()),
+                    outcome => return Ok(plan_after_refusal(&outcome, row, &continuation).into()),
                 }
             }
             _ => {}
@@ -216,36 +216,38 @@ impl LookUp<'_> {
         Ok(residents.map(|row| Waiting { line: row.line, person, until }).collect())
     }
 
-    /// Asks if an area's row is a new job of somebody whom another area of the province has stopped (rule `move-new-job`).
-    async fn new_job(&self, row: &Facts, presence: Presence) -> Result<NewJob, CliError> {
+    /// Asks if an area's row continues an insurance that another area of the province has stopped (rule `move-new-job`).
+    async fn continuation(&self, row: &Facts, presence: Presence) -> Result<Continuation, CliError> {
         let agency = self.update.agency;
-        let is_stopped = presence
-            .insurance()
-            .is_some_and(|present| present.is_in_gap() && present.status == InsuranceStatus::Stopped);
-        if !is_stopped
+        let present = presence.insurance().map(|present| (present.insurance, present.status));
+        let (insurance, level) = match row.insurance {
+            Insurance::Employee => (ledger::command::Insurance::Employee, level::NEW_JOB_IS_A_MOVE),
+            _ => (ledger::command::Insurance::Resident, level::RESIDENTS_MOVE),
+        };
+        if present != Some((insurance, InsuranceStatus::Stopped))
             || agency.scope.is_province()
-            || (row.insurance, row.status) != (Insurance::Employee, Status::Normal)
-            || !agency.has_level(level::NEW_JOB_IS_A_MOVE)
+            || row.status != Status::Normal
+            || !agency.has_level(level)
         {
-            return Ok(NewJob::No);
+            return Ok(Continuation::No);
         }
         let change = Change::Move { to: agency.scope.code.clone() };
         if !agency.may_send(change.call(self.id())).await? {
-            return Ok(NewJob::NotForStaff);
+            return Ok(Continuation::NotForStaff);
         }
         Ok(match agency.forecast(change.call(self.id())).await? {
-            Outcome::Refused(refused) if refused.reason == Reason::NotPermitted => NewJob::No,
-            Outcome::Refused(refused) => NewJob::Moves(Err(describe_refusal(&refused))),
+            Outcome::Refused(refused) if refused.reason == Reason::NotPermitted => Continuation::No,
+            Outcome::Refused(refused) => Continuation::Moves(Err(describe_refusal(&refused))),
             _ => {
                 let changes = [change, Change::SetStatus(Status::Normal)].into_iter();
-                NewJob::Moves(Ok(changes.chain(row.retired.map(Change::SetRetired)).collect()))
+                Continuation::Moves(Ok(changes.chain(row.retired.map(Change::SetRetired)).collect()))
             }
         })
     }
 }
 
-/// The answer to whether a row is a new job in the same province.
-enum NewJob {
+/// The answer to whether a row continues a stopped insurance in the same province.
+enum Continuation {
     No,
     /// It may be, but only a system can report it.
     NotForStaff,
@@ -254,13 +256,13 @@ enum NewJob {
 }
 
 /// What becomes of the rows of a person whom the ledger would not enrol.
-fn plan_after_refusal(outcome: &Outcome, row: &Facts, new_job: &NewJob) -> Result<Plan, String> {
+fn plan_after_refusal(outcome: &Outcome, row: &Facts, continuation: &Continuation) -> Result<Plan, String> {
     let Outcome::Refused(refused) = outcome else { return Err(insured_elsewhere()) };
     match refused.reason {
         Reason::PersonDeceased if row.status == Status::Deceased => Ok(Plan::LeftOut),
         Reason::PersonDeceased => Err(registered_as_dead()),
-        Reason::PersonEnrolled if matches!(new_job, NewJob::NotForStaff) => Err(tr!(
-            "a new job in the same province is a move, which staff cannot report: load the row with the certificate of \
+        Reason::PersonEnrolled if matches!(continuation, Continuation::NotForStaff) => Err(tr!(
+            "an insurance that continues in the same province is a move, which staff cannot report: load the row with the certificate of \
              the area's system"
         )),
         Reason::PersonEnrolled => Ok(Plan::Conflict(row.clone())),

@@ -139,9 +139,12 @@ impl Auditor<'_, '_> {
                 let slot: (PersonNo, Premium, u16) = (record.beneficiary, premium, year);
                 let taken = state.premiums.get(slot) == Some(number)
                     || state.further_premiums.get(slot).is_some_and(|further| further.contains(&number));
-                // Another area of the province may present the premium of a provisional insurance.
+                // Another area of the province may present the premium of a provisional insurance, and any area that of an
+                // employee in her gap.
+                let may_be_in_gap = state.rule_level() >= crate::level::BINDINGS_KEEP_RELATIONS
+                    && premium == Premium::Resident;
                 let is_presented = state.rule_level() >= crate::level::BILL_REVISIONS
-                    && record.home.province() == record.area.province()
+                    && (record.home.province() == record.area.province() || may_be_in_gap)
                     && record.bill().is_some();
                 let is_paid_to_insurer = record.home == record.area || is_presented;
                 usage == record.usage && is_paid_to_insurer && taken != record.unrefunded().is_zero()

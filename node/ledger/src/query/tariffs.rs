@@ -1,10 +1,10 @@
-//! The premiums that the app cannot pay for lack of a tariff (rule `premium-app`).
+//! The premiums that nobody can pay for lack of a tariff (rule `premium-kinds`).
 
 use crate::command::{Premium, Tariff};
 use crate::id::{Area, Province};
 use crate::state::State;
 
-/// The areas of a province and the years, of this one and the next, whose resident premium is offered at any amount. A tariff
+/// The areas of a province and the years, of this one and the next, whose resident premium has no amount. A tariff
 /// that begins later counts as set.
 pub fn missing(state: &State, province: Province) -> impl Iterator<Item = (Area, u16)> {
     let year = state.time().day().month().year;

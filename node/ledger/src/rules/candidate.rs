@@ -3,12 +3,13 @@
 //!
 //! This file has no verb. `ProposeRelation`, `AcceptRelation` and `ImportRelation` share it.
 
-use super::insurer::may_replace;
+use super::insurer::{has_relation, may_replace};
 use super::{EnrolPerson, RuleResult, ensure, release};
 use crate::command::{Caller, Enrolment};
 use crate::decision::{Event, Events, Refusal};
 use crate::id::Person;
 use crate::level;
+use crate::stamp::Stamp;
 use crate::state::{PersonNo, PersonRecord, State};
 use alloc::borrow::Cow;
 
@@ -41,6 +42,7 @@ impl<'a> Candidate<'a> {
             state.rule_level() >= level::INSURER_TABLE
                 && matches!(caller, Caller::Person(_))
                 && named.is_some_and(|named| may_replace(state, caller, person, named))
+                && (state.rule_level() < level::BINDINGS_KEEP_RELATIONS || !has_relation(state, person))
                 && release::all_end_at_once(state, person)
         };
         if let Some(person) = known.filter(|person| !moves(*person)) {
@@ -63,6 +65,10 @@ impl<'a> Candidate<'a> {
             suspensions
                 .account
                 .take_if(|_| record.paying_area().province() != present.paying_area().province());
+            // This record has no moves, so only its time keeps a suspension from counting as a keeper's.
+            if state.rule_level() >= level::SUSPENSIONS_KEEP_KIND {
+                suspensions.person.iter_mut().for_each(|suspension| suspension.since = Stamp(u64::MAX));
+            }
             record.set_suspensions(suspensions);
         }
         let id = known.map_or(id, |person| state.current_id(person));

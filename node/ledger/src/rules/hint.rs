@@ -91,6 +91,9 @@ pub(crate) fn hint(state: &State, caller: &Caller, call: &Call, refusal: Refusal
         (Refusal::PremiumDiffers, Call::PayPremium(PayPremium { beneficiary, premium, year, .. })) => {
             let area = state.home_area(state.find_person(*beneficiary)?);
             match pay_premium::tariff(state, area, *premium, *year) {
+                Tariff::Exactly(amount) if pay_premium::may_pay_less(state, caller) => {
+                    Some(Hint::AtMost(amount))
+                }
                 Tariff::Exactly(amount) => Some(Hint::Exactly(amount)),
                 Tariff::NotOffered | Tariff::AnyAmount => None,
             }

@@ -91,7 +91,7 @@ fn is_gap(status: InsuranceStatus) -> bool {
     matches!(status, InsuranceStatus::Stopped | InsuranceStatus::Arrears)
 }
 
-fn has_relation(state: &State, person: PersonNo) -> bool {
+pub(super) fn has_relation(state: &State, person: PersonNo) -> bool {
     !state.persons[person].donors.is_empty() || release::is_donor(state, person)
 }
 
@@ -121,16 +121,20 @@ pub(super) fn note_gap(state: &mut State, person: PersonNo, status: InsuranceSta
     state.persons[person].change_life(|life| life.gap_since = since);
 }
 
-/// True if a job in this area would be a move: the person is stopped in another area of the province, which keeps her account
-/// in its book (rule `move-new-job`).
-pub(super) fn is_new_job_a_move(state: &State, person: PersonNo, area: Area) -> bool {
+/// True if the same kind of insurance in this area would be a move: the person is stopped in another area of the province. An
+/// employee's account must be in the book of that area (rule `move-new-job`).
+pub(super) fn continues_as_move(state: &State, person: PersonNo, area: Area) -> bool {
     let record = &state.persons[person];
     let offices = state.offices(person);
-    state.rule_level() >= level::NEW_JOB_IS_A_MOVE
-        && (record.insurance, record.status) == (Insurance::Employee, InsuranceStatus::Stopped)
-        && offices.account == offices.insurance
-        && offices.insurance.province() == area.province()
-        && state.is_outside(person)
+    let may_move = || match record.insurance {
+        Insurance::Employee => {
+            state.rule_level() >= level::NEW_JOB_IS_A_MOVE
+                && offices.account == offices.insurance
+                && state.is_outside(person)
+        }
+        Insurance::Resident => state.rule_level() >= level::RESIDENTS_MOVE,
+    };
+    record.status == InsuranceStatus::Stopped && offices.insurance.province() == area.province() && may_move()
 }
 
 /// True if the caller may register a death that one agency reports and the insurer does not.
@@ -227,8 +231,7 @@ pub(super) fn may_replace(state: &State, caller: &Caller, person: PersonNo, name
     let is_other_kind = named.insurance != record.insurance;
     let is_other_area = state.office_named(person, named.area) != state.offices(person).insurance;
     if is_other_area && state.rule_level() >= level::INSURANCE_ORDER {
-        let must_move =
-            named.insurance == Insurance::Employee && is_new_job_a_move(state, person, named.area);
+        let must_move = !is_other_kind && continues_as_move(state, person, named.area);
         if must_move && *caller != Caller::National && has_relation(state, person) {
             return false;
         }

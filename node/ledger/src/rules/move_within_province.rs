@@ -3,14 +3,14 @@
 
 use super::hold::{ensure_no_open_hold, release_expired};
 use super::{RuleResult, Verb, delayed_return, ensure, ensure_none, insurer, is_agency, is_insurer_of};
-use crate::command::Caller;
+use crate::command::{Caller, Insurance};
 use crate::decision::{Event, Refusal};
 use crate::id::{Area, Person};
 use crate::state::State;
 use serde::{Deserialize, Serialize};
 
 /// Moves an insurance to another area of the same province. The account moves too, if it was in the
-/// old area. Relations and quotas stay. The old area sends it, or the area of a new job (rule `move-new-job`).
+/// old area. Relations and quotas stay. The old area sends it, or the one that continues a stopped insurance (rule `move-new-job`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MoveWithinProvince {
     /// The person.
@@ -25,12 +25,12 @@ impl Verb for MoveWithinProvince {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        let is_new_job = |person| insurer::is_new_job_a_move(state, person, self.to);
+        let continues = |person| insurer::continues_as_move(state, person, self.to);
         is_insurer_of(state, caller, self.person)
-            || *caller == Caller::Agency(self.to) && state.find_person(self.person).is_some_and(is_new_job)
+            || *caller == Caller::Agency(self.to) && state.find_person(self.person).is_some_and(continues)
     }
 
-    fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
+    fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
         let &MoveWithinProvince { person: id, to } = self;
         ensure(state.areas.get(to).is_some(), Refusal::AreaUnknown)?;
         let person = state.require_person(id)?;
@@ -44,7 +44,9 @@ impl Verb for MoveWithinProvince {
 
         // From here on the move must succeed.
         let previous_areas = record.areas();
-        let takes_account = state.offices(person).account == from;
+        // The new area of a resident gets no account that another one keeps.
+        let may_take = record.insurance == Insurance::Employee || is_insurer_of(state, caller, id);
+        let takes_account = may_take && state.offices(person).account == from;
         let mut events = release_expired(state, expired_holds);
         delayed_return::return_all_delayed(state, person, &mut events);
         let record = &mut state.persons[person];

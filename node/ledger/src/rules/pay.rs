@@ -304,7 +304,8 @@ pub(super) fn spendable(state: &State, relation: RelationNo) -> Fen {
     };
     let donor = &state.persons[record.donor];
     let floor = state.area_terms(donor.paying_area()).floor;
-    direct.spendable(state.month, donor.spendable_balance(state.now), floor).min(record.headroom())
+    let promised = state.promised_direct_aid(relation, state.month, None);
+    direct.spendable(state.month, donor.spendable_balance(state.now), floor, promised).min(record.headroom())
 }
 
 /// The reason for which direct aid can give no more than this part, although the donor may pay.
@@ -405,6 +406,7 @@ fn freeze_direct_aid(state: &mut State, relation: RelationNo, donor: PersonNo, a
             direct.switch_to_month(month, first_open_month);
         }
     }
+    state.note_direct_limit(relation);
     state.relations[relation].draw_direct(amount, month);
     state.persons[donor].account_mut().freeze(amount);
 }

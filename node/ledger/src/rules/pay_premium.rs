@@ -95,10 +95,14 @@ impl PayPremium {
         ensure(tariff != Tariff::NotOffered, Refusal::PremiumNotOffered)?;
         // Nobody checks the amount in the app, or collects cash there (rule `premium-app`).
         let is_from_app = matches!(caller, Caller::Person(_)) && state.rule_level() >= level::TARIFFS_BIND;
-        ensure(!is_from_app || tariff != Tariff::AnyAmount, Refusal::TariffMissing)?;
+        let needs_tariff = is_from_app || state.rule_level() >= level::PREMIUMS_NEED_TARIFF;
+        ensure(!needs_tariff || tariff != Tariff::AnyAmount, Refusal::TariffMissing)?;
         ensure(state.premium_paid(beneficiary, premium, year).is_none(), Refusal::PremiumPaid)?;
         if let Tariff::Exactly(price) = tariff {
-            ensure(amount == price, Refusal::PremiumDiffers)?;
+            ensure(
+                amount == price || amount < price && may_pay_less(state, caller),
+                Refusal::PremiumDiffers,
+            )?;
         }
         // The binding may have named the wrong area, which would get the money.
         let is_unconfirmed = person.is_provisional() && matches!(caller, Caller::Person(_));
@@ -127,6 +131,11 @@ impl PayPremium {
     }
 }
 
+/// True for a counter, which knows the subsidies that a person gets.
+pub(super) fn may_pay_less(state: &State, caller: &Caller) -> bool {
+    is_agency(caller) && state.rule_level() >= level::PREMIUMS_NEED_TARIFF
+}
+
 /// The purpose of a premium's money. Refuses a premium that is not for this kind of insurance.
 pub(super) fn usage(premium: Premium, insurance: Insurance) -> RuleResult<Use> {
     match (premium, insurance) {
@@ -136,7 +145,7 @@ pub(super) fn usage(premium: Premium, insurance: Insurance) -> RuleResult<Use> {
     }
 }
 
-/// The tariff in force. Without one, 390 accepts any amount and 410 is not offered.
+/// The tariff in force. Without one, 390 has no amount and 410 is not offered.
 pub(super) fn tariff(state: &State, area: Area, premium: Premium, year: u16) -> Tariff {
     let unset = match premium {
         Premium::Resident => Tariff::AnyAmount,

@@ -2,7 +2,7 @@
 //!
 //! This file has no verb. `ReviseBill` checks each raise with it.
 
-use super::{RuleResult, ensure, pay_premium};
+use super::{RuleResult, ensure, ensure_none, pay_premium};
 use crate::command::{Premium, Tariff};
 use crate::decision::{Hint, Refusal};
 use crate::id::Area;
@@ -41,6 +41,14 @@ impl PremiumClaim {
         pay_premium::tariff(state, self.area, self.premium, self.year)
     }
 
+    /// Checks a claim for which a new payment is made.
+    pub(super) fn check_new(&self, state: &State) -> RuleResult<()> {
+        let is_missing =
+            state.rule_level() >= level::PREMIUMS_NEED_TARIFF && self.tariff(state) == Tariff::AnyAmount;
+        ensure_none(&[self.check(state).err(), is_missing.then_some(Refusal::TariffMissing)])
+    }
+
+    /// Checks a claim that an undoing fulfils. That needs no tariff, but stays within one.
     pub(super) fn check(&self, state: &State) -> RuleResult<()> {
         if state.rule_level() < level::TARIFFS_BIND {
             let paid = state.premium_paid(self.person, self.premium, self.year);

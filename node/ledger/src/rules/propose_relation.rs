@@ -167,7 +167,7 @@ impl ProposeRelation {
             offers: ThinVec::new(),
             raised: None,
             direct: self.direct.map(|limits| {
-                Box::new(Direct { limits, month: state.month, spent: Fen::ZERO, others: None })
+                Box::new(Direct { limits, month: state.month, spent: Fen::ZERO, others: None, bounds: None })
             }),
             counter: None,
             end: None,

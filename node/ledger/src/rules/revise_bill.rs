@@ -3,12 +3,15 @@
 //! The ledger compares that with the bill's last payment, and makes up the difference with the usual records. So a bill has
 //! one payment at most that is not refunded in full.
 
+use super::insurer::Present;
 use super::pay::{self, Bill};
 use super::premium_bill::PremiumClaim;
 use super::refunding::{RefundWindow, refund_payment};
 use super::undo_refund::{Undoing, undo_refund};
 use super::{RuleResult, Verb, done, ensure, invoice, pay_premium, retention};
-use crate::command::{Caller, Credential, CredentialKind, InstitutionKind, Invoice, Premium, Spend};
+use crate::command::{
+    Caller, Credential, CredentialKind, InstitutionKind, Insurance, Invoice, Premium, Spend,
+};
 use crate::decision::{Event, Events, Refusal};
 use crate::id::{Institution, MedType, Person, Reference};
 use crate::level;
@@ -239,11 +242,16 @@ impl ReviseBill {
         let claim = self.premium_claim(state, caller).ok_or(Refusal::NotPermitted)?;
         let PremiumClaim { area, premium, year, amount, .. } = claim;
         let person = &state.persons[beneficiary];
-        let usage = pay_premium::usage(premium, person.insurance)?;
+        // The area whose row waits for the end of her gap collects her premium meanwhile.
+        let is_waiting = state.rule_level() >= level::BINDINGS_KEEP_RELATIONS
+            && premium == Premium::Resident
+            && Present::of(state, beneficiary).is_between_jobs();
+        let usage =
+            pay_premium::usage(premium, if is_waiting { Insurance::Resident } else { person.insurance })?;
         let home = state.home_area(beneficiary);
         let insures = home == area || person.is_provisional() && home.province() == area.province();
-        ensure(insures, Refusal::PremiumNotEligible)?;
-        claim.check(state)?;
+        ensure(insures || is_waiting, Refusal::PremiumNotEligible)?;
+        claim.check_new(state)?;
         Ok(Bill {
             beneficiary,
             payee: Payee::Premium(premium, year),

@@ -309,15 +309,20 @@ fn can_take_back(state: &State, record: &PaymentRecord, number: RefundNo) -> boo
     })
 }
 
-/// True if no relation would pay more than it was given (rule `reversal-within-quota`). What other cancellations without an
+/// True if no relation would pay more than it was given, or than its monthly limit (rules `reversal-within-quota` and
+/// `direct-month`). What other cancellations without an
 /// answer need is not there to take.
 fn is_within_quotas(state: &State, record: &PaymentRecord, number: RefundNo) -> bool {
     let refund = &state.refunds[number];
     let unswept = unswept_quotas(state, record, refund);
     refund.legs.iter().all(|part| {
         let relation = record.legs[usize::from(part.place)].relation;
+        if let Some(direct) = &state.relations[relation].direct {
+            let month = record.authorised.month();
+            let promised = state.promised_direct_aid(relation, month, Some(number));
+            return Sum::from(part.amount).plus(promised) <= Sum::from(direct.undoable_in(month));
+        }
         let from_quota = match source_of_leg(state, number, record, part) {
-            _ if state.relations[relation].direct.is_some() => return true,
             Source::Quota(_) => return true,
             Source::AccountAndQuota(_, rest) => rest,
             _ if unswept.contains(&relation) => state.quota_for(relation, Some(number)),

@@ -32,15 +32,21 @@ impl State {
         self.suspensions_in(record, record.areas())
     }
 
-    /// A keeper's suspension from before `level::KEEPER_STOPS_ACCOUNT` is stored as the person's, and counts as a stop.
+    /// A keeper's suspension from before `level::KEEPER_STOPS_ACCOUNT` is stored as the person's, and counts as a stop. The first
+    /// move since then stores it as what it is.
     fn suspensions_in(&self, record: &PersonRecord, areas: Areas) -> Suspensions {
         let stored = record.suspended.as_deref().copied();
+        let has_moved = || {
+            self.rule_level() >= level::SUSPENSIONS_KEEP_KIND
+                && record.moved.is_some_and(|moved| self.moves[moved].at.is_some())
+        };
         let is_keepers = |suspension: &Suspension| {
             self.activation_of(level::KEEPER_STOPS_ACCOUNT).is_some_and(|activation| match suspension.by {
                 Some(Caller::Province(by)) => {
                     suspension.since < activation.at
                         && by == areas.account.province()
                         && by != areas.insurance.province()
+                        && !has_moved()
                 }
                 by => matches!(by, Some(Caller::Agency(_))),
             })

@@ -174,8 +174,8 @@ impl State {
                 None => self.moves.add(self.position, moved),
             };
             self.moves_by_area.add((left.account, person, change));
-            self.persons[person].moved = Some(change);
             self.end_stop_after_move(person, left);
+            self.persons[person].moved = Some(change);
         }
         self.index_areas(person, left);
     }

@@ -1,6 +1,6 @@
 //! Relations between donors and beneficiaries, with their quotas and offers.
 
-use super::{GrantNo, OfferNo, PersonNo, PersonRecord, RelationNo, State, limit_usage};
+use super::{GrantNo, OfferNo, PersonNo, PersonRecord, RefundNo, RelationNo, State, limit_usage};
 use crate::codec;
 use crate::command::{Caller, DirectLimits, Expiry, Kinship};
 use crate::decision::{Refusal, ReleaseCause};
@@ -120,6 +120,20 @@ pub struct Direct {
     /// The amounts of other months that are not closed, from `level::LIMIT_USAGE_HISTORY` on.
     #[serde(with = "codec::later")]
     pub others: Option<Vec<(Month, Fen)>>,
+    /// Each month with a payment or a change of the limits, from `level::LIMITS_BOUND_UNDOING` on. Closed ones stay.
+    #[serde(with = "codec::later")]
+    pub bounds: Option<Vec<MonthBound>>,
+}
+
+/// The figures that bound the undoings of a month's direct aid (rule `direct-month`).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MonthBound {
+    /// The month.
+    pub month: Month,
+    /// The highest monthly limit that it has had. The largest amount stands for none.
+    pub highest: Fen,
+    /// The amount that was spent or held in it, less refunds.
+    pub spent: Fen,
 }
 
 impl Direct {
@@ -137,6 +151,40 @@ impl Direct {
         Some(spent)
     }
 
+    /// Notes that the present limit holds in a month.
+    pub(crate) fn note_limit(&mut self, month: Month) {
+        let limit = self.limits.month_max.unwrap_or(Fen::MAX);
+        let new = MonthBound { month, highest: limit, spent: self.spent_in(month) };
+        match self.bound_mut(month) {
+            Some(bound) => bound.highest = bound.highest.max(limit),
+            None => self.bounds.get_or_insert_default().push(new),
+        }
+    }
+
+    fn bound_mut(&mut self, month: Month) -> Option<&mut MonthBound> {
+        self.bounds.iter_mut().flatten().find(|bound| bound.month == month)
+    }
+
+    /// The amount that undoings may still add to a month.
+    pub(crate) fn undoable_in(&self, month: Month) -> Fen {
+        let bound = self.bounds.iter().flatten().find(|bound| bound.month == month);
+        bound.map_or(Fen::MAX, |bound| excess(bound.highest, bound.spent))
+    }
+
+    fn change_bound(&mut self, month: Month, change: impl FnOnce(Fen) -> Fen) {
+        if let Some(bound) = self.bound_mut(month) {
+            bound.spent = change(bound.spent);
+        }
+    }
+
+    /// Changes the usage of a month, wherever it is recorded.
+    fn change_spent(&mut self, month: Month, change: impl Fn(Fen) -> Fen) {
+        if let Some(spent) = self.spent_in_mut(month) {
+            *spent = change(*spent);
+        }
+        self.change_bound(month, change);
+    }
+
     /// Makes `month` the current month. The usage of the previous one is kept, unless that month is closed.
     pub(crate) fn switch_to_month(&mut self, month: Month, first_open_month: Month) {
         if self.month != month {
@@ -152,9 +200,9 @@ impl Direct {
     }
 
     /// The largest amount that another payment in this month can take from the donor's `available` money. The
-    /// `floor` must stay there.
-    pub(crate) fn spendable(&self, month: Month, available: Fen, floor: Fen) -> Fen {
-        let spent = self.spent_in(month);
+    /// `floor` must stay there, and the `promised` part of the limit stays unused.
+    pub(crate) fn spendable(&self, month: Month, available: Fen, floor: Fen, promised: Fen) -> Fen {
+        let spent = self.spent_in(month).checked_add(promised).unwrap_or(Fen::MAX);
         let left_of = |limit: Option<Fen>, less| limit.map_or(Fen::MAX, |limit| excess(limit, less));
         excess(available, floor)
             .min(left_of(self.limits.payment_max, Fen::ZERO))
@@ -177,6 +225,34 @@ impl State {
             && !record.is_expired(self.now)
             && !is_swept
             && record.direct.is_none()
+    }
+
+    /// Notes the monthly limit of direct aid for this month, before a payment, and before and after a change.
+    pub(crate) fn note_direct_limit(&mut self, relation: RelationNo) {
+        let month = self.month;
+        if self.rule_level() >= level::LIMITS_BOUND_UNDOING
+            && let Some(direct) = &mut self.relations[relation].direct
+        {
+            direct.note_limit(month);
+        }
+    }
+
+    /// The direct aid of a month's payments whose cancellations wait for their platform, apart from one. It frees no limit.
+    pub(crate) fn promised_direct_aid(
+        &self,
+        relation: RelationNo,
+        month: Month,
+        except: Option<RefundNo>,
+    ) -> Fen {
+        if self.rule_level() < level::LIMITS_BOUND_UNDOING {
+            return Fen::ZERO;
+        }
+        let waiting = self.persons[self.owner(self.relations[relation].donor)].unanswered(except, self.now);
+        let own = waiting.filter(|part| {
+            part.relation == Some(relation)
+                && self.payments[self.refunds[part.refund].payment].authorised.month() == month
+        });
+        own.fold(Fen::ZERO, |sum, part| sum.checked_add(part.in_account).unwrap_or(Fen::MAX))
     }
 
     /// What a relation was given, and has neither paid nor kept in its quota: the most that undoings may take from the donor's
@@ -265,20 +341,21 @@ impl RelationRecord {
         let before = if direct.month == month { direct.spent } else { Fen::ZERO };
         direct.month = month;
         direct.spent = before.checked_add(amount).unwrap_or(Fen::MAX);
+        direct.change_bound(month, |spent| spent.checked_add(amount).unwrap_or(Fen::MAX));
     }
 
     /// Counts direct aid against the limit of the month of its payment again, after a refund was undone.
     pub(crate) fn recount_direct_use(&mut self, amount: Fen, month: Month) {
-        if let Some(spent) = self.direct.as_mut().and_then(|direct| direct.spent_in_mut(month)) {
-            *spent = spent.checked_add(amount).unwrap_or(Fen::MAX);
+        if let Some(direct) = &mut self.direct {
+            direct.change_spent(month, |spent| spent.checked_add(amount).unwrap_or(Fen::MAX));
         }
     }
 
     /// Frees the monthly limit of direct aid again, after a payment of that month was refunded or a hold has
     /// ended.
     pub(crate) fn uncount_direct_use(&mut self, amount: Fen, month: Month) {
-        if let Some(spent) = self.direct.as_mut().and_then(|direct| direct.spent_in_mut(month)) {
-            *spent = excess(*spent, amount);
+        if let Some(direct) = &mut self.direct {
+            direct.change_spent(month, |spent| excess(spent, amount));
         }
     }
 

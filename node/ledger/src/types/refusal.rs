@@ -286,7 +286,7 @@ refusals! {
     PremiumYearNotOpen = 637,
     /// The area does not offer this insurance.
     PremiumNotOffered = 617,
-    /// The app pays only an exact tariff, and the area has set none.
+    /// The area has set no tariff with an amount.
     TariffMissing = 643,
     /// The premium of this year is already paid.
     PremiumPaid = 618,

@@ -303,6 +303,10 @@ pub fn play_world_of_money(seed: u64, level: u16, report: &mut Coverage) -> Resu
     let steps: Vec<Step> = (0..1_500).map(|_| rng.next_step()).collect();
     let mut checker = Checker { laws: MoneyLaws::from_level(level), ..Checker::new(Thoroughness::Quick) };
     checker.start(start, report)?;
+    if level > 9 {
+        let activation = checker.sender.activation(level);
+        checker.entry(vec![activation], report)?;
+    }
     for step in &steps {
         if level == 8 && checker.model.rule_level > level {
             break;

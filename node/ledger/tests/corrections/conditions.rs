@@ -25,6 +25,7 @@ pub fn of(call: &Call, refusal: Refusal) -> Option<&'static str> {
         {
             "may-give"
         }
+        (Call::MoveWithinProvince(_), SameArea) => "other-pool",
         (_, AccountElsewhere) => "keeps-account",
         (_, MoneyRetained) => "not-retained",
         (Call::ReplaceId(_), BothIdsInUse | PersonDeceased) => "may-join",

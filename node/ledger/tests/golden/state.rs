@@ -124,7 +124,7 @@ fn relation(state: &mut State, donor: PersonNo, beneficiary: PersonNo) -> Relati
         historic_until: fen(500),
         returned: sum(6),
         raised: Some(Stamp(4)),
-        direct: Some(Box::new(Direct { limits, month: MONTH, spent: fen(7), others: None })),
+        direct: Some(Box::new(Direct { limits, month: MONTH, spent: fen(7), others: None, bounds: None })),
         counter: None,
         end: None,
         reclaimable: None,

@@ -407,11 +407,17 @@ impl Model {
             swept: relation.swept,
             offers: self.open_offers(id).into_iter().filter_map(|id| state.offers.find(id)).collect(),
             raised: relation.raised,
-            direct: relation.direct.map(|DirectAid { limits, month }| {
+            direct: relation.direct.clone().map(|DirectAid { limits, month, highest }| {
+                let bounds = highest.iter().map(|&(month, highest)| state::MonthBound {
+                    month,
+                    highest: fen(highest),
+                    spent: fen(self.drawn_in_month(id, month)),
+                });
+                let bounds = (!highest.is_empty()).then(|| bounds.collect());
                 let others =
                     relation.months.iter().map(|month| (*month, fen(self.drawn_in_month(id, *month))));
                 let others = (!relation.months.is_empty()).then(|| others.collect());
-                Box::new(Direct { limits, month, spent: fen(self.drawn_in_month(id, month)), others })
+                Box::new(Direct { limits, month, spent: fen(self.drawn_in_month(id, month)), others, bounds })
             }),
             counter: (relation.counter != Counter::default()).then(|| Box::new(relation.counter)),
             end: self.ends.get(&id).copied().flatten().map(Box::new),

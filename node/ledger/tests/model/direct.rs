@@ -4,14 +4,16 @@ use super::terms::account_area;
 use super::{Insured, Model, PaymentRecord, Pocket, Reasons, RuleResult, level};
 use ledger::command::DirectLimits;
 use ledger::stamp::Month;
-use ledger::{Event, Fen, Refusal, RelationId};
+use ledger::{Event, Fen, RefundId, Refusal, RelationId};
 
 /// The terms of a direct relation.
-#[derive(Clone, Copy)]
+#[derive(Clone)]
 pub struct DirectAid {
     pub limits: DirectLimits,
     /// The month in which money was last taken, or else the one of the proposal.
     pub month: Month,
+    /// The highest monthly limit of each month in which money was taken or the limits were set, from level 10 on.
+    pub highest: Vec<(Month, u64)>,
 }
 
 /// The most earlier months or days whose use of a limit the ledger keeps, in case time is set back.
@@ -60,6 +62,36 @@ impl Model {
         taken.saturating_sub(refunded)
     }
 
+    /// The same with the cancellations that wait for their platform, apart from one.
+    fn claimed_in_month(&self, id: RelationId, month: Month, except: Option<RefundId>) -> u64 {
+        let waiting = self.retained(self.first_id(self.relations[&id].donor)).filter(|part| {
+            self.rule_level >= level::LIMITS_BOUND_UNDOING
+                && part.unanswered
+                && Some(part.refund) != except
+                && part.relation == Some(id)
+                && self.payments[&self.refunds[&part.refund].payment].authorised.month() == month
+        });
+        self.drawn_in_month(id, month) + waiting.map(|part| part.in_account).sum::<u64>()
+    }
+
+    /// True if an undoing keeps direct aid within the highest limit of its payment's month.
+    pub(super) fn is_within_limit(&self, id: RelationId, refund: RefundId, amount: u64) -> bool {
+        let month = self.payments[&self.refunds[&refund].payment].authorised.month();
+        let mut highest = self.relations[&id].direct.iter().flat_map(|aid| &aid.highest);
+        let highest = highest.find(|(known, _)| *known == month);
+        highest.is_none_or(|(_, highest)| self.claimed_in_month(id, month, Some(refund)) + amount <= *highest)
+    }
+
+    fn note_limit(&mut self, id: RelationId) {
+        let (month, is_kept) = (self.now.month(), self.rule_level >= level::LIMITS_BOUND_UNDOING);
+        let Some(aid) = self.relation_mut(id).direct.as_mut().filter(|_| is_kept) else { return };
+        let limit = aid.limits.month_max.unwrap_or(Fen::MAX).get();
+        match aid.highest.iter_mut().find(|(known, _)| *known == month) {
+            Some((_, highest)) => *highest = limit.max(*highest),
+            None => aid.highest.push((month, limit)),
+        }
+    }
+
     /// The most that a relation can give to another payment.
     pub(super) fn max_payable(&self, id: RelationId) -> u64 {
         let relation = &self.relations[&id];
@@ -68,7 +100,7 @@ impl Model {
         };
         let max_of = |limit: Option<Fen>| limit.map_or(u64::MAX, Fen::get);
         let this_month =
-            max_of(aid.limits.month_max).saturating_sub(self.drawn_in_month(id, self.now.month()));
+            max_of(aid.limits.month_max).saturating_sub(self.claimed_in_month(id, self.now.month(), None));
         // The total of all that was ever spent has a largest amount, too.
         let headroom = Fen::MAX.get() - relation.used - self.held(id);
         self.above_floor(relation.donor).min(max_of(aid.limits.payment_max)).min(this_month).min(headroom)
@@ -77,7 +109,7 @@ impl Model {
     /// The reason for which direct aid gives nothing. There is none for quotas, which are just empty.
     pub(super) fn exhaustion_reason(&self, id: RelationId) -> Option<Refusal> {
         let relation = &self.relations[&id];
-        relation.direct?;
+        relation.direct.as_ref()?;
         let donor = self.insured(relation.donor);
         let beneficiary = self.insured(relation.beneficiary);
         Some(match self.check_donor(donor, true) {
@@ -111,6 +143,7 @@ impl Model {
         let month = self.now.month();
         let open = self.first_open_month;
         let keeps = self.rule_level >= level::LIMIT_USAGE_HISTORY;
+        self.note_limit(id);
         let relation = self.relation_mut(id);
         if let Some(aid) = &mut relation.direct {
             if keeps {
@@ -126,7 +159,7 @@ impl Model {
         let mut reasons = Reasons::new();
         let Some(relation) = self.relations.get(&id) else { return reasons.refuse(Refusal::RelationUnknown) };
         reasons.add_if(!self.is_active(relation), Refusal::RelationNotActive);
-        let Some(aid) = relation.direct else { return reasons.refuse(Refusal::RelationKindDiffers) };
+        let Some(aid) = relation.direct.clone() else { return reasons.refuse(Refusal::RelationKindDiffers) };
         let max_of = |limits: DirectLimits| {
             [limits.payment_max, limits.month_max].map(|max_of| max_of.map_or(u64::MAX, Fen::get))
         };
@@ -137,7 +170,9 @@ impl Model {
             self.check_not_suspended(&mut reasons, relation.donor);
         }
         reasons.check()?;
-        self.relation_mut(id).direct = Some(DirectAid { limits, ..aid });
+        self.note_limit(id);
+        self.relation_mut(id).direct.iter_mut().for_each(|aid| aid.limits = limits);
+        self.note_limit(id);
         Ok(vec![Event::DirectLimitsSet { relation: id }])
     }
 }

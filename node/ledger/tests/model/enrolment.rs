@@ -150,21 +150,34 @@ impl Model {
         self.has_relation(person) && self.now.0 < day + (since.0 - since.day().start().0)
     }
 
-    /// True if a job in an area would be a move (rule `move-new-job`).
-    pub(super) fn would_move_for_job(&self, person: Person, area: Area) -> bool {
+    /// True if any area may bill a person's resident premium, because she is in her gap.
+    pub(super) fn waits_as_resident(&self, person: Person) -> bool {
+        let person = self.first_id(person);
+        let insured = self.insured(person);
+        self.rule_level >= level::BINDINGS_KEEP_RELATIONS
+            && insured.insurance == Insurance::Employee
+            && [InsuranceStatus::Stopped, InsuranceStatus::Arrears].contains(&insured.status)
+            && self.keeps_job_for_relations(person)
+    }
+
+    /// True if the same insurance in an area would be a move (rule `move-new-job`).
+    pub(super) fn would_move(&self, person: Person, area: Area) -> bool {
         self.at_offices(person).is_some_and(|insured| {
-            self.rule_level >= level::NEW_JOB_IS_A_MOVE
+            let is_job = self.rule_level >= level::NEW_JOB_IS_A_MOVE
                 && insured.insurance == Insurance::Employee
-                && insured.status == InsuranceStatus::Stopped
                 && insured.account == Some(insured.area)
+                && self.is_outside(person);
+            let is_home =
+                self.rule_level >= level::RESIDENTS_MOVE && insured.insurance == Insurance::Resident;
+            (is_job || is_home)
+                && insured.status == InsuranceStatus::Stopped
                 && insured.area.province() == area.province()
-                && self.is_outside(person)
         })
     }
 
     fn must_move(&self, person: Person, named: Enrolment) -> bool {
-        named.insurance == Insurance::Employee
-            && self.would_move_for_job(person, named.area)
+        self.would_move(person, named.area)
+            && named.insurance == self.insured(person).insurance
             && self.has_relation(person)
     }
 
@@ -240,6 +253,7 @@ impl Model {
                 || self.outranks(named.insurance, &insured))
             && self.office_for(person, named.area) != insured.area
             && !self.must_move(person, named)
+            && !(self.rule_level >= level::BINDINGS_KEEP_RELATIONS && self.has_relation(person))
             && self.open_relations(person).len() <= MAX_RELEASES_PER_STEP
     }
 

@@ -123,6 +123,12 @@ impl Model {
             ) => self.retained_until(self.relations[relation].donor),
             (Call::PayPremium(params), Refusal::PremiumDiffers) => {
                 match self.tariff(self.insured(params.beneficiary).area, params.premium, params.year) {
+                    Tariff::Exactly(amount)
+                        if !matches!(caller, Caller::Person(_))
+                            && self.rule_level >= level::PREMIUMS_NEED_TARIFF =>
+                    {
+                        Some(Hint::AtMost(amount))
+                    }
                     Tariff::Exactly(amount) => Some(Hint::Exactly(amount)),
                     other => panic!("nothing differs from {other:?}"),
                 }

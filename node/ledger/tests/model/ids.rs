@@ -17,6 +17,8 @@ pub(super) const MAX_ID_CHANGES: usize = 32;
 /// The facts that few persons have, such as former ids and a death.
 #[derive(Clone, Default)]
 pub struct LifeFacts {
+    /// True after a move from level 9 on.
+    pub has_moved_at_level_9: bool,
     pub ids: Vec<(Position, Person)>,
     pub joined: Vec<Person>,
     pub joined_to: Option<(Position, Person)>,

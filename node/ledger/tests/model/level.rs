@@ -68,3 +68,9 @@ pub const TARIFFS_BIND: u16 = 9;
 pub const GAPS_KEEP_RELATIONS: u16 = 9;
 pub const NEW_JOB_IS_A_MOVE: u16 = 9;
 pub const KEEPER_STOPS_ACCOUNT: u16 = 9;
+
+pub const BINDINGS_KEEP_RELATIONS: u16 = 10;
+pub const LIMITS_BOUND_UNDOING: u16 = 10;
+pub const PREMIUMS_NEED_TARIFF: u16 = 10;
+pub const RESIDENTS_MOVE: u16 = 10;
+pub const SUSPENSIONS_KEEP_KIND: u16 = 10;

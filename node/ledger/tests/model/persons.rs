@@ -100,12 +100,19 @@ impl Model {
         Ok(vec![Event::PaidOut { person, reason, amount: fen(amount) }])
     }
 
-    pub(super) fn move_within_province(&mut self, person: Person, to: Area) -> RuleResult {
+    pub(super) fn move_within_province(
+        &mut self,
+        caller: &ledger::Caller,
+        person: Person,
+        to: Area,
+    ) -> RuleResult {
         let mut reasons = Reasons::new();
         reasons.add_if(!self.areas.contains_key(&to), Refusal::AreaUnknown);
         let Some(insured) = &self.at_offices(person) else { return reasons.refuse(Refusal::PersonUnknown) };
         let from = insured.area;
-        let takes_account = insured.account == Some(from);
+        let is_reported =
+            insured.insurance == ledger::command::Insurance::Resident && !self.insures(caller, person);
+        let takes_account = insured.account == Some(from) && !is_reported;
         reasons.check_insured(insured);
         reasons.add_if(self.has_open_hold(person), Refusal::HoldOpen);
         reasons.add_if(from == to, Refusal::SameArea);

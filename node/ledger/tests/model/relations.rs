@@ -269,7 +269,7 @@ impl Model {
             imported: None,
             historic_until: 0,
             used: 0,
-            direct: direct.map(|limits| DirectAid { limits, month: self.now.month() }),
+            direct: direct.map(|limits| DirectAid { limits, month: self.now.month(), highest: vec![] }),
             counter: Counter { proposed: as_agency(caller), ..Counter::default() },
             months: vec![],
             reclaimable: None,
@@ -285,7 +285,7 @@ impl Model {
         reasons.add_if(!self.is_pending(relation), Refusal::RelationNotPending);
         let donor = self.first_id(relation.donor);
         let beneficiary = self.first_id(relation.beneficiary);
-        let direct = relation.direct.map(|aid| aid.limits);
+        let direct = relation.direct.as_ref().map(|aid| aid.limits);
         let params = ProposeRelation {
             donor,
             beneficiary,

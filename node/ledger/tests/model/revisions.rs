@@ -6,7 +6,7 @@ use super::refunds::refundable;
 use super::retention::is_in_doubt;
 use super::spending::{Demand, Split, settled, usage};
 use super::{Model, PaymentRecord, Reasons, RuleResult, fen, level};
-use ledger::command::{InstitutionKind, Insurance, Invoice, Premium};
+use ledger::command::{InstitutionKind, Insurance, Invoice, Premium, Tariff};
 use ledger::rules::ReviseBill;
 use ledger::state::{Issuer, Payee, Recoveries, Use};
 use ledger::{Caller, Event, MedType, PaymentId, Position, RefundId, Refusal};
@@ -261,12 +261,16 @@ impl Model {
                 let area = self.counts_as(area);
                 let may_be_here =
                     insured.life.provisional.is_some() && insured.area.province() == area.province();
-                reasons.add_if(insured.area != area && !may_be_here, Refusal::PremiumNotEligible);
-                reasons.add_if(
-                    (premium, insured.insurance) == (Premium::Resident, Insurance::Employee),
-                    Refusal::PremiumNotEligible,
-                );
+                let is_insured_here = (insured.area == area || may_be_here)
+                    && (premium, insured.insurance) != (Premium::Resident, Insurance::Employee);
+                let waits = premium == Premium::Resident && self.waits_as_resident(params.beneficiary);
+                reasons.add_if(!is_insured_here && !waits, Refusal::PremiumNotEligible);
                 self.check_tariff(&mut reasons, area, params, last, wanted);
+                let has_no_amount = self.tariff(area, premium, params.year) == Tariff::AnyAmount;
+                reasons.add_if(
+                    has_no_amount && self.rule_level >= level::PREMIUMS_NEED_TARIFF,
+                    Refusal::TariffMissing,
+                );
                 let purpose = if premium == Premium::Care { Use::CarePremium } else { Use::ResidentPremium };
                 (Payee::Premium(premium, params.year), area, purpose)
             }

@@ -185,7 +185,7 @@ impl Model {
             | Call::ImportRelation(ImportRelation { donor: person, .. }) => self.insures(caller, *person),
             Call::MoveWithinProvince(MoveWithinProvince { person, to }) => {
                 self.insures(caller, *person)
-                    || *caller == Caller::Agency(*to) && self.would_move_for_job(*person, *to)
+                    || *caller == Caller::Agency(*to) && self.would_move(*person, *to)
             }
             Call::ActivateWallet(ActivateWallet { person })
             | Call::DeactivateWallet(DeactivateWallet { person })

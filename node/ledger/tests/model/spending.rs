@@ -400,7 +400,13 @@ impl Model {
         let is_from_app = matches!(caller, Caller::Person(_)) && self.rule_level >= level::TARIFFS_BIND;
         match self.tariff(insured.area, premium, year) {
             Tariff::NotOffered => reasons.add_if(true, Refusal::PremiumNotOffered),
-            Tariff::AnyAmount => reasons.add_if(is_from_app, Refusal::TariffMissing),
+            Tariff::AnyAmount => reasons.add_if(
+                is_from_app || self.rule_level >= level::PREMIUMS_NEED_TARIFF,
+                Refusal::TariffMissing,
+            ),
+            Tariff::Exactly(price) if !is_from_app && self.rule_level >= level::PREMIUMS_NEED_TARIFF => {
+                reasons.add_if(amount > price, Refusal::PremiumDiffers)
+            }
             Tariff::Exactly(price) => reasons.add_if(amount != price, Refusal::PremiumDiffers),
         }
         reasons.add_if(self.premium_paid(person, premium, year).is_some(), Refusal::PremiumPaid);

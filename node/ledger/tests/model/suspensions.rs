@@ -12,7 +12,9 @@ impl Model {
         let is_keepers = |suspension: &mut Suspension| match (activation, suspension.by) {
             (Some(_), Some(Caller::Agency(_))) => true,
             (Some((_, activation)), Some(Caller::Province(by))) if suspension.since < activation.at => {
-                areas.account.province() == by && areas.insurance.province() != by
+                let is_decided =
+                    self.rule_level >= level::SUSPENSIONS_KEEP_KIND && insured.life.has_moved_at_level_9;
+                areas.account.province() == by && areas.insurance.province() != by && !is_decided
             }
             _ => false,
         };
@@ -34,6 +36,7 @@ impl Model {
         if self.areas_of(person).account.province() != left.account.province() {
             insured.life.account_stop = None;
         }
+        insured.life.has_moved_at_level_9 |= self.rule_level >= level::KEEPER_STOPS_ACCOUNT;
         self.persons.insert(person, insured);
     }
 

@@ -65,8 +65,10 @@ impl Model {
                 .filter(|other| other.relation == Some(leg.relation))
                 .map(|other| other.in_account)
                 .sum();
-            relation.direct.is_some()
-                || self.comes_from_quota(id, leg.relation, part)
+            if relation.direct.is_some() {
+                return self.is_within_limit(leg.relation, id, part.amount.get());
+            }
+            self.comes_from_quota(id, leg.relation, part)
                 || part.amount.get() + promised <= self.reclaimable(leg.relation) + in_quota
         })
     }

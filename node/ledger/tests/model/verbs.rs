@@ -100,7 +100,7 @@ impl Model {
                 self.payout(person, reason, amount.map(Fen::get))
             }
             Call::MoveWithinProvince(MoveWithinProvince { person, to }) => {
-                self.move_within_province(person, self.office_for(person, to))
+                self.move_within_province(caller, person, self.office_for(person, to))
             }
             Call::ApplyTransfer(ApplyTransfer { person, to }) => {
                 self.apply_transfer(at, person, self.office_for(person, to))

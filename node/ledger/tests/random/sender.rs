@@ -54,6 +54,10 @@ impl Sender {
         calls.into_iter().map(|(caller, call)| self.new_transaction(caller, call)).collect()
     }
 
+    pub fn activation(&mut self, level: u16) -> Transaction {
+        self.new_transaction(Caller::National, ledger::rules::ActivateRules { level }.into())
+    }
+
     fn any_caller(&self, number: u8, pick: u8) -> Caller {
         match number % 8 {
             0 => Caller::National,

@@ -90,10 +90,14 @@ impl Country {
         self.relations.iter().any(|relation| relation.is_active && relation.donor == person)
     }
 
-    /// True if a stop or arrears must not end a person's insurance now: she has a relation, and three months have not passed.
-    pub fn bridges_gap(&self, person: usize) -> bool {
+    pub fn has_relation(&self, person: usize) -> bool {
         let mut active = self.relations.iter().filter(|relation| relation.is_active);
         active.any(|relation| [relation.donor, relation.beneficiary].contains(&person))
+    }
+
+    /// True if a stop or arrears must not end a person's insurance now: she has a relation, and three months have not passed.
+    pub fn bridges_gap(&self, person: usize) -> bool {
+        self.has_relation(person)
             && self.people[person]
                 .gap_since
                 .is_none_or(|since| self.clock.today() < calendar::add_months(since, GAP_MONTHS))

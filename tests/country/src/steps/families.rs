@@ -39,6 +39,18 @@ pub async fn bind_relative(country: &mut Country, donor: usize) -> Option<()> {
     propose(country, donor, beneficiary).await
 }
 
+/// An employee of a person's family who is not her donor yet binds her, and gives.
+pub async fn give_to(country: &mut Country, person: usize) -> Option<()> {
+    let (donor, _) = country.pick_living(|country, donor| {
+        let mut active = country.relations.iter().filter(|relation| relation.is_active);
+        donor != person
+            && country.people[donor].family == country.people[person].family
+            && is_employee(country, donor)
+            && !active.any(|relation| (relation.donor, relation.beneficiary) == (donor, person))
+    })?;
+    propose(country, donor, person).await
+}
+
 /// A donor binds a relative who has just been insured.
 pub async fn bind_newcomer(country: &mut Country) -> Option<()> {
     let (donor, giver) = country.pick_living(is_employee)?;
@@ -63,7 +75,9 @@ async fn propose(country: &mut Country, donor: usize, beneficiary: usize) -> Opt
             json!({"insurance": entry.insurance.name(), "area": entry.area});
         let has_left = rank(entry.insurance, entry.status) > rank(person.insurance, person.status)
             && entry.area != person.area;
-        if person.status == Status::NotEnrolled || has_left && matches!(role, Role::App(_)) {
+        if person.status == Status::NotEnrolled
+            || has_left && matches!(role, Role::App(_)) && !country.has_relation(index)
+        {
             arrivals.push((index, Entry { status: Status::Provisional, ..entry }));
             refusals = refusals.possible(country.may_be_held_back(index), "MONEY_RETAINED");
         } else {

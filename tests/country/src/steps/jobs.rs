@@ -11,6 +11,8 @@ use rand::seq::IteratorRandom;
 
 pub const AID_IN_GAP: &str = "a donor who is insured twice keeps her relations between two jobs";
 pub const AID_IN_ARREARS: &str = "a beneficiary who is insured twice keeps her donors in arrears";
+pub const GIFT_IN_GAP: &str = "a gift to an employee in her gap ends no relation";
+pub const RESIDENT_MOVED: &str = "a resident keeps his donors in the next city";
 pub const HOME_FOR_GOOD: &str = "an employee with relations becomes a resident after three months";
 pub const RESIDENT_IN_GAP: &str = "an employee without relations is a resident between two jobs";
 
@@ -66,6 +68,9 @@ async fn pass_gap(country: &mut Country, index: usize, status: Status) -> Option
         exports::deliver_latest(country, country.province(area).code).await;
     }
 
+    if country.bridges_gap(index) && families::give_to(country, index).await.is_some() {
+        country.story.counts.add(GIFT_IN_GAP);
+    }
     let given = |country: &Country| {
         country.relations.iter().position(|relation| relation.is_active && relation.donor == index)
     };
@@ -151,5 +156,27 @@ pub async fn change_city(country: &mut Country) -> Option<()> {
     country.story.subject = Subject::family(person.family);
     let relation = country.relations.iter().find(|relation| relation.is_active && relation.donor == index);
     till::settle_for(country, relation.map_or(index, |relation| relation.beneficiary)).await;
+    Some(())
+}
+
+/// The same for a resident, who has no account.
+pub async fn change_home(country: &mut Country) -> Option<()> {
+    let (index, person) = country.pick_living(|country, index| {
+        let person = &country.people[index];
+        country.is_current(index)
+            && (person.insurance, person.status, person.account_area)
+                == (Insurance::Resident, Status::Normal, None)
+            && country.has_relation(index)
+            && country.province(person.area).systems.is_some()
+    })?;
+    let home = country.insurance_of(index)?;
+    let area = country.province(home.area).areas.into_iter().find(|other| *other != home.area)?;
+    read_answers(country).await;
+    insure(country, index, Insurance::Resident, area);
+    exports::load_in_city(country, index, Entry { status: Status::Stopped, ..home }).await?;
+    exports::load_in_city(country, index, Entry { area, ..home }).await?;
+    country.story.subject = Subject::family(person.family);
+    country.story.counts.add(RESIDENT_MOVED);
+    till::settle_for(country, index).await;
     Some(())
 }
