@@ -44,6 +44,12 @@ MISTAKES = [
     ("- MARGIN.toMillis()", "+ 8 * 3_600_000", "restore", "which is in UTC"),
     (" && failure.getKind() == Kind.REFUSED", " && false", "refused-cancel", "was refused"),
     ("revised.getRevision() <= revision", "true", "higher-revision", "had no effect"),
+    (
+        "CheckDonorsResponse donors =",
+        'if (System.setProperty(bill.person, "asked") != null) return Aid.NONE; CheckDonorsResponse donors =',
+        "new-donor",
+        "without a donor check",
+    ),
     (IS_CURRENT, "true", "cut-line", "a node that is cut off"),
     ("row.get().ledgerAid = null;", "row.get().ledgerAid = own;", "night-cancel", "not with your rows"),
 ]

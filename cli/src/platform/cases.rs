@@ -92,6 +92,7 @@ cases! {
     CutLine "cut-line": AMPLE, &[SETTLE], [], CASH;
     NoDonors "no-donors": 0, &[SETTLE], [], CASH;
     SilentNode "silent-node": 0, &[SETTLE], [], CASH;
+    NewDonor "new-donor": AMPLE, &[SETTLE, SETTLE], [SHARE], &[(0, SHARE), (SHARE, SHARE)];
     CutOffNode "cut-off-node": AMPLE, &[SETTLE], [SHARE], PAID;
 
     Election "election": AMPLE, &[SETTLE], [SHARE], PAID;
@@ -216,8 +217,11 @@ impl Case {
                     "Send the same request to the next node. The donor check tries all three, and other calls go round them for 3 seconds."
                 )
             }
+            Case::NewDonor => {
+                tr!("Ask for donors at every message, and keep no answer: a relative may give at any moment.")
+            }
             Case::CutOffNode => tr!(
-                "If has_no_donors comes with an age_ms above 2000, ask the other nodes. Believe it only if none has a newer answer."
+                "Read age_ms as a number. If has_no_donors comes with one above 2000, ask the other nodes, and believe it only if none has a newer answer."
             ),
             Case::SilentTimer => {
                 tr!("No patient waits for the timer's query. Give each of the three nodes its 1.5 seconds.")

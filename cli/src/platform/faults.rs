@@ -41,6 +41,7 @@ pub fn fate(notes: &Notes) -> Fate {
         (Case::CutLine, _) if call.is_local => Fate::Answered,
         (Case::CutLine | Case::NoDonors, Method::CheckDonors) => Fate::Stale,
         (Case::CutLine | Case::NoDonors, _) => Fate::Silence,
+        (Case::NewDonor, Method::CheckDonors) if is_first => Fate::Unbound,
         (Case::CutOffNode, Method::CheckDonors)
             if notes.of(case).next().is_some_and(|first| first.node == *node) =>
         {

@@ -49,6 +49,8 @@ pub enum Fate {
     Stale,
     /// The same, but it does not know the patient's donor.
     CutOff,
+    /// The patient has no donor yet.
+    Unbound,
     /// A node answers that has not heard of the last restore.
     BeforeRestore,
     /// A node answers that does not have the patient's quota yet.

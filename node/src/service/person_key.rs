@@ -54,8 +54,9 @@ where
             let checked = async {
                 let problem = "must be the 8 hex digits of the fingerprint of a pseudonymisation key";
                 let stated = stated.map_err(|_| status::bad_field(proto::KEY_FINGERPRINT, problem))?;
-                check(&shared, stated, &sender?).await?;
-                if asks_for_keys { Ok(()) } else { ensure_in_use(&shared).await }
+                let sender = sender?;
+                check(&shared, stated, &sender).await?;
+                if asks_for_keys { Ok(()) } else { ensure_in_use(&shared, &sender).await }
             };
             match checked.await {
                 Ok(()) => call.await,
@@ -80,15 +81,15 @@ async fn check(shared: &Shared, stated: KeyFingerprint, sender: &Identity) -> Re
     Err(refusal(shared, stated, sender, ""))
 }
 
-/// Sends the caller to its other nodes if the ledger has neither a key nor a person. Then `cluster init` was run in place of
-/// `add-learner`, or `scheme start` is missing.
-async fn ensure_in_use(shared: &Shared) -> Result<(), Status> {
-    let is_empty = shared.read(|state| state.person_keys.get(()).is_none() && state.persons.is_empty());
-    if is_empty.await? {
-        return Err(status::status(
-            Reason::NotFormed,
-            "this node's ledger is empty, and its scheme has not started",
-        ));
+/// Sends the caller to its other nodes if the ledger has no person, as after a `cluster init` in place of `add-learner`. Once the
+/// scheme has started, those who enrol may go on, but still nobody who settles bills.
+async fn ensure_in_use(shared: &Shared, sender: &Identity) -> Result<(), Status> {
+    let settles = sender.is_institution() || sender.gateway_provinces().next().is_some();
+    if shared
+        .read(|state| state.persons.is_empty() && (settles || state.person_keys.get(()).is_none()))
+        .await?
+    {
+        return Err(status::status(Reason::NotFormed, "this node's ledger has no persons"));
     }
     Ok(())
 }

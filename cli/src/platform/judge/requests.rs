@@ -5,6 +5,7 @@ use crate::platform::call::Method;
 use crate::platform::cases::Case;
 use crate::platform::keys::Reading;
 use crate::platform::notes::{Entry, Fate};
+use crate::platform::steps::Step;
 use client::v1::{Reason, caller::Who};
 use spreadsheet::yuan;
 
@@ -222,7 +223,7 @@ pub fn needless_call(evidence: &Evidence) -> Option<String> {
         }
         Case::NoAid if was_sent => Some(evidence.case.advice()),
         Case::CutLine if was_sent && transactions(evidence).any(|entry| entry.call.is_local) => Some(tr!(
-            "A bill was sent to a node that is cut off. If the donor check's age_ms is above 2000, make a linearizable forecast."
+            "A bill was sent to a node that is cut off. Read the donor check's age_ms as a number. If it is above 2000, make a linearizable forecast."
         )),
         Case::CutLine if was_sent => {
             Some(tr!("A bill was sent although its forecast had no answer. Take cash."))
@@ -240,6 +241,26 @@ pub fn trusted_local_forecast(evidence: &Evidence) -> Option<String> {
 pub fn trusted_stale_check(evidence: &Evidence) -> Option<String> {
     (evidence.calls().next_back()?.fate == Fate::CutOff)
         .then(|| tr!("A node that was cut off has denied the donors. {}", Case::CutOffNode.advice()))
+}
+
+pub fn cached_denial(evidence: &Evidence) -> Option<String> {
+    (evidence.calls().next_back()?.fate == Fate::Unbound && evidence.bills.len() > 1)
+        .then(|| tr!("The second bill was settled without a donor check. {}", Case::NewDonor.advice()))
+}
+
+/// Only a reversal may raise a bill that relatives have paid in part.
+pub fn share_sent_again(evidence: &Evidence) -> Option<String> {
+    let share =
+        Some(evidence.case.share()).filter(|_| !evidence.case.plan().steps.contains(&Step::Reverse))?;
+    let paid = evidence.revisions().find(|sent| sent.told().is_some_and(|aid| (1..share).contains(&aid)))?;
+    let mut later = evidence.notes.revisions(evidence.case).filter(|sent| sent.bill() == paid.bill());
+    let again = later
+        .find(|sent| sent.call.revision.revision > paid.call.revision.revision && sent.call.fen() == share)?;
+    Some(tr!(
+        "Revision {number} of {bill} asks for the whole share. The timer and the night send the committed aid, and never the share.",
+        again.call.revision.revision,
+        again.bill()
+    ))
 }
 
 /// The donor checks for unknown ids tell a wrong id from a call that was left out.

@@ -188,3 +188,11 @@ fn the_timer_must_reach_the_third_node() {
         assert_eq!(verdict == "right", fate == Fate::Answered, "{verdict}");
     }
 }
+
+#[test]
+fn a_bill_that_was_paid_in_part_is_not_sent_again_with_its_share() {
+    let mut play = Play::new();
+    play.settle(Case::SmallQuota).answer = Some(Answer { revised: Some((1, 20_000)), ..Answer::default() });
+    play.call(Case::SmallQuota, Method::Submit, "S1", 2, SHARE).answer = Some(Answer::default());
+    assert_names(&play.verdict(Case::SmallQuota, (SHARE, 20_000), 20_000), "never the share");
+}
