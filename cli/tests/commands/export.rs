@@ -349,20 +349,24 @@ async fn an_export_by_party_has_what_others_did_with_our_money_and_says_so() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_without_a_leader_does_not_pass_for_current() {
-    let (dir, healthy) = start_single_node().await;
+    let dir = tempfile::tempdir().expect("a folder");
     let start =
         async |id: u64| Node::start(settings(id, &dir.path().join(id.to_string()))).await.expect("it starts");
-    let nodes = [start(11_000_001).await, start(12_000_001).await];
-    form(&nodes).await;
-    let [cut_off, gone] = nodes;
-    gone.shutdown().await;
+    let nodes = [start(11_000_001).await, start(12_000_001).await, start(13_000_001).await];
+    let nation = form(&nodes).await.acting_as(client::Caller::National);
+    let [healthy, other, lost] = nodes;
+    let last = client::Client::connect_lazy([address(&lost)]).expect("an address");
+    last.policy().await.expect("it has the ledger");
+    // At its new ports, no leader finds it.
+    lost.shutdown().await;
+    let cut_off = start(13_000_001).await;
     let alone = address(&cut_off);
-    let both = format!("{},{}", address(&cut_off), healthy.address());
+    let both = format!("{},{}", address(&cut_off), address(&healthy));
     let export = async |name: &str, addresses: &str, more: &[&str]| {
         let out = dir.path().join(name);
         gongji([&["ledger", "export", "--out", text(&out), "--addr", addresses], more].concat()).await
     };
-    healthy.register_areas(3).await;
+    nation.register_area("320102").send().await.expect("an answer").done().expect("it is registered");
     let (refused, went_on) = tokio::join!(export("a.jsonl", &alone, &[]), export("b.jsonl", &both, &[]));
     refused.failed(5, "reaches no leader");
     went_on.done("");
@@ -370,5 +374,5 @@ async fn a_node_without_a_leader_does_not_pass_for_current() {
     assert!(fs::read_to_string(dir.path().join("b.jsonl")).expect("an export").contains("320102"));
     let has = cut_off.state().applied().index().to_string();
     export("c.jsonl", &alone, &["--until", &has]).await.done("");
-    shutdown([cut_off, healthy.node]).await;
+    shutdown([cut_off, healthy, other]).await;
 }
