@@ -148,7 +148,12 @@ pub fn timer_stays_away(evidence: &Evidence) -> Option<String> {
     let refused = evidence.notes.of(Case::RefusingNode).next_back();
     let since =
         since.max(refused.filter(|last| last.call.is_grpc).map_or(since, |last| last.at + GRPC_BACKOFF));
-    let query = evidence.notes.calls.iter().find(|entry| entry.is(Method::Restore) && entry.at > since)?;
+    // A try that follows a silent node is no beginning.
+    let [_, query] = evidence.notes.calls.array_windows().find(|[last, next]| {
+        next.is(Method::Restore)
+            && next.at > since
+            && !(last.is(Method::Restore) && last.fate == Fate::Silence)
+    })?;
     (query.node != OWN_NODE).then(|| {
         tr!("The timer's query began at node {}. Begin it at your own node, so that the instance returns there.", query.node + 1)
     })
