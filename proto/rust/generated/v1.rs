@@ -342,7 +342,7 @@ pub enum Reason {
     WrongCluster = 9012,
     /// The message is for another node.
     WrongNode = 9013,
-    /// The node has no cluster yet.
+    /// The node has no cluster yet, or only an empty ledger.
     NotFormed = 9014,
     /// The node already has a cluster.
     AlreadyFormed = 9015,
@@ -1218,7 +1218,7 @@ impl ::prost::Name for NotOffered {
         "/gongji.v1.NotOffered".into()
     }
 }
-/// Any amount is allowed.
+/// No amount. From rule level 10 on, such a premium cannot be paid.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct AnyAmount {}
 impl ::prost::Name for AnyAmount {
@@ -2554,7 +2554,7 @@ pub mod set_tariff {
         /// The area does not offer this insurance.
         #[prost(message, tag = "5")]
         NotOffered(super::NotOffered),
-        /// Any amount is allowed.
+        /// No amount. From rule level 10 on, such a premium cannot be paid.
         #[prost(message, tag = "6")]
         AnyAmount(super::AnyAmount),
         /// The exact amount in yuan.
@@ -9712,8 +9712,7 @@ pub struct GetTariffResponse {
     /// The origin of the answer.
     #[prost(message, optional, tag = "1")]
     pub header: ::core::option::Option<ReplyHeader>,
-    /// The current tariff. Absent before the first one. Then a resident premium may have any amount,
-    /// and long-term care insurance is not offered.
+    /// The current tariff. Absent before the first one. Then no premium can be paid.
     #[prost(message, optional, tag = "2")]
     pub current: ::core::option::Option<TariffVersion>,
     /// All versions, past and future, ordered by date.
@@ -9748,7 +9747,7 @@ pub mod tariff_version {
         /// The area does not offer this insurance.
         #[prost(message, tag = "2")]
         NotOffered(super::NotOffered),
-        /// Any amount is allowed.
+        /// No amount. From rule level 10 on, such a premium cannot be paid.
         #[prost(message, tag = "3")]
         AnyAmount(super::AnyAmount),
         /// The exact amount in yuan.
