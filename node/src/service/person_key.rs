@@ -17,7 +17,13 @@ use tonic::body::Body;
 use tonic::codegen::{Service, http};
 use tonic::server::NamedService;
 
-const GET_PERSON_KEYS: &str = "/gongji.v1.Query/GetPersonKeys";
+/// The calls whose answers make a platform take cash, or stay at a node.
+const CALLS_OF_BILLS: [&str; 4] = [
+    "/gongji.v1.Query/CheckDonors",
+    "/gongji.v1.Query/Forecast",
+    "/gongji.v1.Query/GetRestore",
+    "/gongji.v1.Ledger/Submit",
+];
 
 /// A service that gets no call with a wrong key.
 #[derive(Clone)]
@@ -46,7 +52,7 @@ where
         };
         let stated = wire::parse_fingerprint(stated.to_str().unwrap_or_default());
         let sender = Identity::of(request.extensions());
-        let asks_for_keys = request.uri().path() == GET_PERSON_KEYS;
+        let is_of_bill = CALLS_OF_BILLS.contains(&request.uri().path());
         let shared = self.1.clone();
         // The call does nothing until it is awaited.
         let call = self.0.call(request);
@@ -56,7 +62,7 @@ where
                 let stated = stated.map_err(|_| status::bad_field(proto::KEY_FINGERPRINT, problem))?;
                 let sender = sender?;
                 check(&shared, stated, &sender).await?;
-                if asks_for_keys { Ok(()) } else { ensure_in_use(&shared, &sender).await }
+                if is_of_bill { ensure_in_use(&shared, &sender).await } else { Ok(()) }
             };
             match checked.await {
                 Ok(()) => call.await,
