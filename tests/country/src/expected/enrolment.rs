@@ -86,6 +86,11 @@ impl Country {
         self.provinces.iter().find_map(|province| province.register.in_force(person))
     }
 
+    /// The resident insurance that an employee has kept at home.
+    pub fn home_of(&self, person: usize) -> Option<Entry> {
+        self.provinces.iter().find_map(|province| province.register.at_home.get(&person).copied())
+    }
+
     pub fn gives(&self, person: usize) -> bool {
         self.relations.iter().any(|relation| relation.is_active && relation.donor == person)
     }

@@ -69,7 +69,7 @@ async fn propose(country: &mut Country, donor: usize, beneficiary: usize) -> Opt
     let mut arrivals = Vec::new();
     for (side, index) in [("donor", donor), ("beneficiary", beneficiary)] {
         let person = &country.people[index];
-        let entry = country.insurance_of(index)?;
+        let entry = country.insurance_of(index).or_else(|| country.home_of(index))?;
         fields[side] = person.id.clone().into();
         fields[format!("{side}_enrolment")] =
             json!({"insurance": entry.insurance.name(), "area": entry.area});

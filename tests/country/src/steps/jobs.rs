@@ -16,13 +16,9 @@ pub const RESIDENT_MOVED: &str = "a resident keeps his donors in the next city";
 pub const HOME_FOR_GOOD: &str = "an employee with relations becomes a resident after three months";
 pub const RESIDENT_IN_GAP: &str = "an employee without relations is a resident between two jobs";
 
-fn home_of(country: &Country, person: usize) -> Option<Entry> {
-    country.provinces.iter().find_map(|province| province.register.at_home.get(&person).copied())
-}
-
 pub async fn insure_at_home(country: &mut Country) -> Option<()> {
     let (index, _) = country.pick_living(|country, index| {
-        families::is_employee(country, index) && home_of(country, index).is_none()
+        families::is_employee(country, index) && country.home_of(index).is_none()
     })?;
     add_home(country, index).map(drop)
 }
@@ -61,7 +57,7 @@ pub async fn fall_into_arrears(country: &mut Country) -> Option<()> {
 async fn pass_gap(country: &mut Country, index: usize, status: Status) -> Option<()> {
     let person = country.people[index].clone();
     let job = country.insurance_of(index)?;
-    let home = home_of(country, index).or_else(|| add_home(country, index))?;
+    let home = country.home_of(index).or_else(|| add_home(country, index))?;
     country.tell(format!("the job of person {index} is {status:?}"));
     country.province_mut(job.area).register.enter(index, Entry { status, ..job });
     for area in [job.area, home.area] {
