@@ -34,6 +34,8 @@ pub enum Record {
     Institution(String),
     /// The parties of a payment, and what was refunded of it.
     Payment(String),
+    /// Whether a recovery stands.
+    Recovery(String),
     Line(Line, LineUse),
     /// All versions of a setting.
     Setting(Setting),
@@ -66,6 +68,7 @@ impl Record {
             | Record::UnusedQuota(id)
             | Record::Institution(id)
             | Record::Payment(id)
+            | Record::Recovery(id)
             | Record::Offer(id) => id.clone(),
             Record::Setting(setting) => setting.id(),
             Record::Line(Line { month, payer, payee }, _) => format!("{month} {payer} {payee}"),
@@ -96,6 +99,8 @@ async fn read_record(
         Record::Institution(code) => found(client.institution(code).await)?
             .map(|found| json!({"area": found.area, "is_suspended": found.suspension.is_some()})),
         Record::Payment(id) => found(client.payment(id).await)?.as_ref().map(payment_facts),
+        Record::Recovery(id) => found(client.refund_record(id).await)?
+            .map(|refund| json!([refund.payment, refund.amount, refund.undone, refund.withdrawal])),
         Record::Setting(setting) => Some(setting.read(client).await?.into()),
         Record::Line(line, purpose) => lines.get(line).map(|line| line_facts(line, *purpose, province)),
     };

@@ -15,6 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 enum Record {
     Relation(String),
     Payment(String),
+    Recovery(String),
 }
 
 /// Reads the records that the steps of an item name, by their ids. Those that the client may not see are left out.
@@ -26,6 +27,7 @@ pub async fn read(client: &Client, item: &Item) -> Result<BTreeMap<String, Value
         let named = [fields].into_iter().chain(step.events("offer_accepted")).chain(legs);
         records.extend(named.filter_map(|part| Some(Record::Relation(part["relation"].as_str()?.into()))));
         records.extend(fields["payment"].as_str().map(|id| Record::Payment(id.into())));
+        records.extend(fields["recovery"].as_str().map(|id| Record::Recovery(id.into())));
     }
     let reads = stream::iter(records).map(|record| read_record(client, record, &item.steps[0]));
     let read: Vec<_> = reads.buffered(PARALLEL_QUERIES).try_collect().await?;
@@ -55,11 +57,25 @@ async fn read_record(client: &Client, record: Record, first: &Step) -> Result<Op
             }
             Some((id, particulars))
         }
-        Record::Payment(id) => found(client.payment(&id).await)?.map(|payment| {
-            let at = payment.at.map(|time| time.to_string());
-            (id, json!({"beneficiary": payment.beneficiary, "institution": payment.institution, "at": at}))
-        }),
+        Record::Payment(id) => read_payment(client, &id).await?.map(|payment| (id, payment)),
+        Record::Recovery(id) => {
+            let Some(recovery) = found(client.refund_record(&id).await)? else { return Ok(None) };
+            let Some(mut particulars) = read_payment(client, &recovery.payment).await? else {
+                return Ok(None);
+            };
+            particulars["payment"] = recovery.payment.into();
+            particulars["amount"] = recovery.amount.into();
+            particulars["file"] = recovery.file.into();
+            Some((id, particulars))
+        }
     })
+}
+
+async fn read_payment(client: &Client, id: &str) -> Result<Option<Value>> {
+    Ok(found(client.payment(id).await)?.map(|payment| {
+        let at = payment.at.map(|time| time.to_string());
+        json!({"beneficiary": payment.beneficiary, "institution": payment.institution, "at": at})
+    }))
 }
 
 fn fen(amount: &str) -> i128 {

@@ -95,6 +95,10 @@ impl Rule {
             Call::Recover(verb) => {
                 Rule { roles: AGAINST_ABUSE, ..four_eyes("recover", [Record::Payment(verb.payment.clone())]) }
             }
+            Call::WithdrawRecovery(verb) => Rule {
+                roles: AGAINST_ABUSE,
+                ..four_eyes("withdraw_recovery", [Record::Recovery(verb.recovery.clone())])
+            },
 
             Call::ConfirmClearing(verb) => clearing("confirm_clearing", line_of!(verb), LineUse::Confirm),
             Call::DisputeClearing(verb) => clearing("dispute_clearing", line_of!(verb), LineUse::Dispute),

@@ -101,6 +101,17 @@ enum What {
         /// The number of the bill
         bill: String,
     },
+    /// The bills of a person as they stand, the newest first
+    Bills {
+        /// The person's UUID
+        person: String,
+        /// As a donor: the bills of others with the person's money
+        #[arg(long, value_enum, default_value = "beneficiary")]
+        side: RelationSide,
+        /// Only bills with this present amount or aid, in yuan
+        #[arg(long)]
+        amount: Option<String>,
+    },
     /// The designated institutions of a province
     Institutions {
         /// The province: 32
@@ -373,6 +384,15 @@ impl QueryRunner {
             What::Receipt { request_id, caller } => self.receipt(request_id, caller).await?,
             What::Payments { institution, reference } => self.payments(institution, reference).await?,
             What::Bill { issuer, bill } => self.bill(issuer, &bill).await?,
+            What::Bills { person, side, amount } => {
+                let request = v1::ListBillsRequest {
+                    person,
+                    side: side.to_proto(),
+                    amount: amount.unwrap_or_default(),
+                    ..Default::default()
+                };
+                pages!(self.list_bills(request) -> "bills").with_table("bills", &BILL)
+            }
             What::Institutions { province } => {
                 let request = v1::ListInstitutionsRequest { province, ..Default::default() };
                 pages!(self.list_institutions(request) -> "institutions")
@@ -584,6 +604,8 @@ impl QueryRunner {
 }
 
 // The columns of lists.
+const BILL: [&str; 9] =
+    ["payment", "at", "institution", "bill", "amount", "aid", "recovered", "debt", "state"];
 const GRANT: [&str; 6] = ["at", "relation", "beneficiary", "kinship", "amount", "state"];
 const OBLIGATION: [&str; 7] = ["month", "payer", "payee", "usage", "charged", "refunded", "owed"];
 const PAYMENT: [&str; 10] =

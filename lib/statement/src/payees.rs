@@ -10,7 +10,7 @@ use spreadsheet::sheet::{Cell, Column, ColumnType, Sheet, column, text};
 use spreadsheet::yuan;
 use std::collections::{BTreeMap, BTreeSet};
 
-const COLUMNS: [Column; 14] = [
+const COLUMNS: [Column; 15] = [
     column("月份", "month", ColumnType::Id, 9),
     column("统筹区", "area", ColumnType::Id, 9),
     column("机构编码", "institution", ColumnType::Id, 15),
@@ -25,18 +25,19 @@ const COLUMNS: [Column; 14] = [
     column("追回文号", "cases", ColumnType::Id, 20),
     column("此后追回", "recovered since", ColumnType::Money, 14),
     column("暂停结算文号", "suspended", ColumnType::Id, 20),
+    column("其中：撤回追回", "debt", ColumnType::Money, 16),
 ];
 
 /// The columns of the sheet that people pay by.
-const FORM_COLUMNS: [Column; 14] = {
+const FORM_COLUMNS: [Column; 15] = {
     let mut columns = COLUMNS;
     move_warnings(&mut columns);
     columns
 };
 
-/// Puts the last two cells of a row right beside the amount that is due.
+/// Puts the last three cells of a row right beside the amount that is due.
 const fn move_warnings<T>(row: &mut [T]) {
-    row.split_at_mut(6).1.rotate_right(2);
+    row.split_at_mut(6).1.rotate_right(3);
 }
 
 /// The most case numbers that one cell lists.
@@ -60,6 +61,8 @@ struct Total {
     aid: i128,
     /// The part from patients' own accounts that the ledger keeps.
     own: i128,
+    /// The change of the area's debt for withdrawn recoveries. No account pays it.
+    debt: i128,
     cleared: i128,
     local: i128,
     /// The recoveries among the refunds, and their case numbers.
@@ -69,6 +72,12 @@ struct Total {
     recovered_since: i128,
     /// The case number of the institution's suspension.
     suspension: Option<String>,
+}
+
+impl Total {
+    fn due(&self) -> i128 {
+        self.aid + self.own + self.debt
+    }
 }
 
 impl Payee {
@@ -108,7 +117,7 @@ fn amounts<'a>(totals: impl Iterator<Item = &'a Total> + Clone) -> [Cell; 7] {
     let sum = |part: fn(&Total) -> i128| Cell::Money(totals.clone().map(part).sum());
     [
         Cell::Count(totals.clone().map(|total| total.rows).sum()),
-        sum(|total| total.aid + total.own),
+        sum(Total::due),
         sum(|total| total.aid),
         sum(|total| total.own),
         sum(|total| total.cleared),
@@ -139,6 +148,11 @@ impl Payees {
         total.rows += u64::from(payments.insert(movement.payment));
 
         let fen = i128::from(movement.fen);
+        if kind == MovementKind::Debt {
+            total.debt += fen;
+            total.cases.extend(movement.file.map(|file| file.as_str().to_owned()));
+            return;
+        }
         let kind_of_money = if movement.relation.is_some() { &mut total.aid } else { &mut total.own };
         *kind_of_money += fen;
         let source = if movement.is_local() { &mut total.local } else { &mut total.cleared };
@@ -149,7 +163,7 @@ impl Payees {
         }
     }
 
-    /// Counts a movement of a later month, if it recovers a payment of this one or reverses that.
+    /// Counts a movement of a later month, if it recovers a payment of this one, or reverses or withdraws that.
     pub(crate) fn add_later(&mut self, movement: &Movement) {
         let (Some(span), Some(PaymentId(payment))) = (self.payments, movement.payment) else { return };
         if movement.file.is_none() || span.including(payment) != span {
@@ -179,7 +193,7 @@ impl Payees {
         let warning = |(payee, total): (&Payee, &Total)| {
             Some(Warning {
                 institution: payee.institution?,
-                due: total.aid + total.own,
+                due: total.due(),
                 recovered_since: total.recovered_since,
                 suspension: total.suspension.clone(),
             })
@@ -190,7 +204,7 @@ impl Payees {
     /// The totals of the institutions, without premiums.
     pub fn dues(&self) -> Dues {
         let totals = self.totals.iter().filter(|(payee, _)| payee.premium.is_none());
-        let dues = totals.map(|(_, total)| total.aid + total.own);
+        let dues = totals.map(|(_, total)| total.due());
         Dues {
             to_pay: dues.clone().map(|fen| fen.max(0)).sum(),
             to_collect: dues.map(|fen| (-fen).max(0)).sum(),
@@ -208,7 +222,7 @@ impl Payees {
             ];
             row.extend(amounts([total].into_iter()));
             row.extend([cases(total), Cell::Money(total.recovered_since)]);
-            row.push(total.suspension.clone().map_or(Cell::Blank, text));
+            row.extend([total.suspension.clone().map_or(Cell::Blank, text), Cell::Money(total.debt)]);
             row
         });
         data.has_local_movements.then(|| Sheet { name: "payees", columns: &COLUMNS, rows: rows.collect() })
@@ -226,7 +240,8 @@ impl Payees {
             let mut row = vec![text(label), Cell::Blank, Cell::Blank, Cell::Blank];
             row.extend(amounts(of_kind(is_premium)));
             let recovered_since = of_kind(is_premium).map(|total| total.recovered_since).sum();
-            row.extend([Cell::Blank, Cell::Money(recovered_since), Cell::Blank]);
+            let debt = of_kind(is_premium).map(|total| total.debt).sum();
+            row.extend([Cell::Blank, Cell::Money(recovered_since), Cell::Blank, Cell::Money(debt)]);
             move_warnings(&mut row);
             row
         };
@@ -239,13 +254,14 @@ impl Payees {
         let mut rows = self.sheet(data)?.rows;
         rows.iter_mut().for_each(|row| move_warnings(row));
         Some(Form {
-            printed: 12,
+            printed: 13,
             totals: vec![total("机构合计", false), total("保费合计", true)],
             notes: vec![
                 sum,
                 "医保平台直接调用账本的，共济支付已含在机构的月度申报中，本表仅供核对和扣除追回，不得再次拨付。".to_owned(),
                 "金额为负的，退费多于结算，应从该机构的其他款项中扣回。".to_owned(),
                 "“此后追回”是本月结算在以后月份被追回的金额，仍含在应拨付中，由以后月份扣回；暂不拨付的，届时相抵。".to_owned(),
+                "“撤回追回”是追回被撤回、而款项已无法从个人账户重新扣取的部分，由统筹区支付，不在机构的月度申报中。".to_owned(),
                 "有“暂停结算文号”的机构现已被暂停联网结算，拨付前请先核实。".to_owned(),
             ],
             ..Form::new("定点机构拨付表", Sheet { name: "拨付", columns: &FORM_COLUMNS, rows })

@@ -25,6 +25,7 @@ pub fn kind(kind: MovementKind) -> &'static str {
         MovementKind::Refund => "退费 refund",
         MovementKind::Undoing => "撤销退费 undoing",
         MovementKind::Portability => "转移接续 portability",
+        MovementKind::Debt => "撤回追回 debt",
     }
 }
 
@@ -139,8 +140,13 @@ mod tests {
         for value in Use::ALL {
             assert_eq!(parse(usage(value), &Use::ALL, usage), Some(value));
         }
-        let kinds =
-            [MovementKind::Payment, MovementKind::Refund, MovementKind::Undoing, MovementKind::Portability];
+        let kinds = [
+            MovementKind::Payment,
+            MovementKind::Refund,
+            MovementKind::Undoing,
+            MovementKind::Portability,
+            MovementKind::Debt,
+        ];
         for value in kinds {
             assert_eq!(parse(kind(value), &kinds, kind), Some(value));
         }

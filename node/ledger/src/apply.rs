@@ -158,6 +158,7 @@ fn apply_rule(state: &mut State, transaction: &Transaction) -> RuleResult {
     crate::rules::keeper::ensure_keeper(state, caller, &transaction.call)?;
 
     let mut events = verb.decide(state, caller)?;
+    crate::rules::debt::follow(state, caller, &transaction.call, &events);
     if state.rule_level() >= level::ID_REPLACEMENT {
         // Events name a person by the current id, even if the request has a former one (rule `correction-id`).
         let current_id = |id| state.find_person(id).map_or(id, |person| state.current_id(person));

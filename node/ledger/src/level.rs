@@ -343,3 +343,12 @@ pub const SUSPENSIONS_KEEP_KIND: u16 = 10;
 
 /// No undoing raises a month's direct aid above the highest limit of that month (rule `direct-month`).
 pub const LIMITS_BOUND_UNDOING: u16 = 10;
+
+/// A recovery can be withdrawn at any age, and the area owes what cannot be taken again (rule `correction-withdrawal`).
+pub const WITHDRAWALS: u16 = 10;
+
+/// The ledger notes why a revision has raised no aid (rule `payment-reasons`).
+pub const REVISION_REASONS: u16 = 10;
+
+/// The end of a relation notes how much of its quota returns late (rule `quota-money`).
+pub const RELATION_MONEY: u16 = 10;

@@ -2,7 +2,7 @@
 //!
 //! [`clearing`] says what areas owe each other for a month, and [`movements`] lists the payments
 //! and refunds behind that. [`reconcile`] lists a day's payments at an institution, [`statistics`]
-//! makes the published report. [`relations`], [`history`] and [`sources`] are about one person. [`accounts`]
+//! makes the published report. [`relations`], [`bills`], [`history`] and [`sources`] are about one person. [`accounts`]
 //! lists those of an area, [`book`] says what a province's own book must show, and [`feed`] whom an event
 //! concerns. [`bill`] says what became of a bill, and [`catch_up`] what a restored ledger may still lack.
 //!
@@ -31,6 +31,7 @@
 
 pub mod accounts;
 pub mod bill;
+pub mod bills;
 pub mod book;
 pub mod catch_up;
 pub mod clearing;

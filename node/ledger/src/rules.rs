@@ -59,7 +59,7 @@ mod calendar;
 mod candidate;
 mod changeover;
 mod coverage;
-mod delayed_return;
+pub(crate) mod delayed_return;
 mod hint;
 mod hold;
 pub mod insurer;
@@ -98,6 +98,7 @@ mod credit_account;
 mod date_death;
 mod deactivate_wallet;
 mod debit_account;
+pub(crate) mod debt;
 mod decline_application;
 mod decline_offer;
 mod decline_relation;
@@ -166,6 +167,7 @@ mod tick;
 mod track_cancellation;
 mod undo_join;
 mod void_spend;
+mod withdraw_recovery;
 
 pub use changeover::changeover_due;
 pub(crate) use hint::hint;
@@ -357,6 +359,7 @@ verbs! {
     SetPersonKeys in set_person_keys,
     ReportCaughtUp in report_caught_up,
     ReportLostBill in report_lost_bill,
+    WithdrawRecovery in withdraw_recovery,
 }
 
 /// Refuses unless the condition holds.

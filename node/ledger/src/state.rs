@@ -38,6 +38,7 @@ mod by_area;
 mod by_party;
 mod case;
 mod clearing;
+mod debt;
 mod entry;
 mod exports;
 mod id_history;
@@ -75,6 +76,7 @@ pub(crate) use clearing::min_of;
 pub use clearing::{
     ClearingRecord, ObligationRecord, PeriodRecord, PrepaymentRecord, Recall, Scope, TallyRecord, Use,
 };
+pub use debt::{DebtChange, DebtRecord};
 pub use exports::ExportRecord;
 pub use id_history::{IdHistory, LostId, Separation};
 pub(crate) use indexes::IndexedRanges;
@@ -94,7 +96,7 @@ pub use restrictions::RestrictionsRecord;
 pub use retention::Retention;
 pub(crate) use retention::is_cut_short;
 pub(crate) use revision::BillAid;
-pub use revision::{Issuer, Recoveries, RevisionRecord};
+pub use revision::{Issuer, Recoveries, RevisionRecord, Shortfall};
 pub(crate) use scheme::add_version;
 pub use scheme::{
     Activation, AreaRecord, CalendarRecord, CatchUp, DirectSweep, InstitutionRecord, LedgerRecord, Lineage,
@@ -279,6 +281,12 @@ pub struct State {
     pub further_premiums: EvictableMap<(PersonNo, Premium, u16), Vec<PaymentNo>>,
     /// What each province or area has reported about each table. [`State::export`] reads it.
     pub export_reports: Map<(crate::command::Caller, crate::command::ExportTable), ExportRecord>,
+    /// The debts for withdrawn recoveries, by the last payments of their bills.
+    pub debts: Map<PaymentNo, DebtRecord>,
+    /// The changes of those debts, by the position of their decision.
+    pub debt_changes: Map<Position, DebtChange>,
+    /// The last revision of each bill that has asked for more aid, and has moved no money.
+    pub shortfalls: EvictableMap<(Issuer, Reference), Shortfall>,
 
     // Indexes, which can be rebuilt from the records. Each has a line in `schema::INDEX_SPECS`.
     /// Pairs of payer and payee that owe each other something in a month.

@@ -8,6 +8,7 @@
 
 mod accounts;
 mod activity;
+mod bills;
 mod clearing;
 mod decisions;
 mod donors;
@@ -121,8 +122,6 @@ macro_rules! records {
 }
 
 records! {
-    get_relation(GetRelationRequest) -> GetRelationResponse { relation }:
-        relations, relation_from_proto, relation_to_proto, "there is no such relation, or this certificate may not see it";
     get_institution(GetInstitutionRequest) -> GetInstitutionResponse { institution }:
         institutions, institution_from_proto, institution_to_proto, "the institution is not registered";
     get_offer(GetOfferRequest) -> GetOfferResponse { offer }:

@@ -9,6 +9,7 @@
 
 use super::authorization::{Parties, Viewer};
 use ::ledger::decision::{LegRefunded, Skipped};
+use ::ledger::query::bills;
 use ::ledger::state::{HoldNo, Payee, PaymentNo, PersonNo, RefundNo, RelationNo};
 use ::ledger::{Area, Event, Fen, Institution, RelationId, State};
 use proto::v1::{self as pb, PaymentState, event::Kind};
@@ -84,9 +85,8 @@ impl Bill {
             | Event::Refunded { payment, .. }
             | Event::RefundUndone { payment, .. }
             | Event::PaymentReversed { payment, .. }
-            | Event::Recovered { payment, .. } => {
-                Some(Bill::of_payment(state, state.payments.find(payment)?))
-            }
+            | Event::Recovered { payment, .. }
+            | Event::DebtSet { payment, .. } => Some(Bill::of_payment(state, state.payments.find(payment)?)),
             // The event before says what was undone.
             Event::Reversed { .. } => Bill::of_event(state, events, number.checked_sub(1)?),
             _ => None,
@@ -134,6 +134,7 @@ pub(super) fn reveals_bill(event: &Event) -> bool {
             | Event::RefundUndone { .. }
             | Event::PaymentReversed { .. }
             | Event::Recovered { .. }
+            | Event::DebtSet { .. }
     )
 }
 
@@ -215,6 +216,42 @@ impl DonorParts {
             total: whole.total,
             fund: whole.fund,
             ..part
+        }
+    }
+
+    /// The viewer's part of a bill, which is in this payment.
+    pub(super) fn bill(
+        &self,
+        state: &State,
+        payment: PaymentNo,
+        row: &bills::Row,
+        whole: pb::BillRow,
+    ) -> pb::BillRow {
+        let mut parts = bills::parts(state, payment);
+        parts.retain(|part| self.has(state, part.relation));
+        let plus = |sum: Fen, amount| sum.checked_add(amount).expect("no more than the personal share");
+        let recovered = parts.iter().map(|part| part.recovered).fold(Fen::ZERO, plus).min(row.recovered);
+        let aid = parts.iter().map(|part| part.paying).fold(recovered, plus);
+        let paid = wire::payment_to_proto(state, payment);
+        pb::BillRow {
+            partial: true,
+            payment: paid.payment,
+            at: paid.at,
+            beneficiary: whole.beneficiary,
+            institution: whole.institution,
+            area: whole.area,
+            premium: whole.premium,
+            premium_year: whole.premium_year,
+            bill: if self.has_invoice { whole.bill } else { String::new() },
+            amount: wire::format_yuan(aid),
+            aid: wire::format_yuan(aid),
+            recovered: wire::format_yuan(recovered),
+            own: ZERO.into(),
+            debt: ZERO.into(),
+            state: wire::bill_state(aid, recovered).into(),
+            obstacles: self.own(whole.obstacles, |obstacle| &obstacle.relation),
+            payers: wire::payers_to_proto(state, &parts),
+            ..Default::default()
         }
     }
 
@@ -311,6 +348,8 @@ impl DonorParts {
                 *own = ZERO.into();
             }
             Kind::Recovered(recovered) if !self.has_invoice => recovered.file.clear(),
+            // The debt is between the payee and its area.
+            Kind::DebtSet(_) => return None,
             _ => {}
         }
         Some(message)

@@ -156,6 +156,7 @@ const PERSONAL_QUERIES: &[&str] = &[
     "GetRelation",
     "GetSpendable",
     "ListApplications",
+    "ListBills",
     "ListBookings",
     "ListGrants",
     "ListPayments",

@@ -22,6 +22,7 @@ pub fn movement_to_proto(movement: &Movement) -> pb::Movement {
         MovementKind::Refund => pb::MovementKind::Refund,
         MovementKind::Undoing => pb::MovementKind::Undoing,
         MovementKind::Portability => pb::MovementKind::Portability,
+        MovementKind::Debt => pb::MovementKind::Debt,
     };
     pb::Movement {
         position: format_position(movement.position),
@@ -50,6 +51,7 @@ pub fn movement_from_proto(movement: &pb::Movement) -> Result<Movement, BadField
         pb::MovementKind::Refund => MovementKind::Refund,
         pb::MovementKind::Undoing => MovementKind::Undoing,
         pb::MovementKind::Portability => MovementKind::Portability,
+        pb::MovementKind::Debt => MovementKind::Debt,
         pb::MovementKind::Unspecified => return Err(BadField::new("kind", "is not given")),
     };
     let line = u16::try_from(movement.line).map_err(|_| BadField::new("line", "is too large"))?;

@@ -5,6 +5,7 @@
 //! records of one subject.
 
 mod accounts;
+mod bills;
 mod clearing;
 mod persons;
 mod registers;
@@ -13,6 +14,7 @@ mod spending;
 mod statistics;
 
 pub use accounts::*;
+pub use bills::*;
 pub use clearing::*;
 pub use persons::*;
 pub use registers::*;

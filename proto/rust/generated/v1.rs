@@ -299,6 +299,8 @@ pub enum Reason {
     HoldExceeded = 622,
     /// The settlement cannot exist, because the log has not reached the position in its id.
     PaymentUnknown = 606,
+    /// No recovery has this id.
+    RecoveryUnknown = 644,
     /// The institution has no payment with this reference.
     ReferenceUnknown = 631,
     /// Several payments have this reference, and the caller may mean any of them.
@@ -523,6 +525,7 @@ impl Reason {
             Self::HoldNotOpen => "REASON_HOLD_NOT_OPEN",
             Self::HoldExceeded => "REASON_HOLD_EXCEEDED",
             Self::PaymentUnknown => "REASON_PAYMENT_UNKNOWN",
+            Self::RecoveryUnknown => "REASON_RECOVERY_UNKNOWN",
             Self::ReferenceUnknown => "REASON_REFERENCE_UNKNOWN",
             Self::ReferenceAmbiguous => "REASON_REFERENCE_AMBIGUOUS",
             Self::RefundTooLate => "REASON_REFUND_TOO_LATE",
@@ -698,6 +701,7 @@ impl Reason {
             "REASON_HOLD_NOT_OPEN" => Some(Self::HoldNotOpen),
             "REASON_HOLD_EXCEEDED" => Some(Self::HoldExceeded),
             "REASON_PAYMENT_UNKNOWN" => Some(Self::PaymentUnknown),
+            "REASON_RECOVERY_UNKNOWN" => Some(Self::RecoveryUnknown),
             "REASON_REFERENCE_UNKNOWN" => Some(Self::ReferenceUnknown),
             "REASON_REFERENCE_AMBIGUOUS" => Some(Self::ReferenceAmbiguous),
             "REASON_REFUND_TOO_LATE" => Some(Self::RefundTooLate),
@@ -767,7 +771,7 @@ pub struct Transaction {
     /// The call. Exactly one is required.
     #[prost(
         oneof = "transaction::Call",
-        tags = "10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, 63, 64, 65, 66, 67, 68, 69, 70, 71, 72, 73, 74, 75, 76, 77, 78, 79, 80, 81, 82, 83, 84, 85, 86, 87, 88, 91, 92, 93, 94, 95, 96, 97, 98"
+        tags = "10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, 63, 64, 65, 66, 67, 68, 69, 70, 71, 72, 73, 74, 75, 76, 77, 78, 79, 80, 81, 82, 83, 84, 85, 86, 87, 88, 91, 92, 93, 94, 95, 96, 97, 98, 99"
     )]
     pub call: ::core::option::Option<transaction::Call>,
 }
@@ -1045,6 +1049,9 @@ pub mod transaction {
         /// Marks a bill whose aid a restore has lost.
         #[prost(message, tag = "98")]
         ReportLostBill(super::ReportLostBill),
+        /// Withdraws a recovery, as after an appeal.
+        #[prost(message, tag = "99")]
+        WithdrawRecovery(super::WithdrawRecovery),
     }
 }
 impl ::prost::Name for Transaction {
@@ -3598,6 +3605,27 @@ impl ::prost::Name for ReportLostBill {
         "/gongji.v1.ReportLostBill".into()
     }
 }
+/// Withdraws a recovery of any age, as the area that was paid or its province. It is reversed if its money can still be taken.
+/// Otherwise the donors keep the money, and the area owes the institution the sum. Needs rule level 10.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct WithdrawRecovery {
+    /// The recovery, by the id of its refund: "INDEX-PLACE".
+    #[prost(string, tag = "1")]
+    pub recovery: ::prost::alloc::string::String,
+    /// The case number, as in Suspend.
+    #[prost(string, tag = "2")]
+    pub file: ::prost::alloc::string::String,
+}
+impl ::prost::Name for WithdrawRecovery {
+    const NAME: &'static str = "WithdrawRecovery";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.WithdrawRecovery".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.WithdrawRecovery".into()
+    }
+}
 /// The kinds of insurance (insutype) in the scheme.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]
@@ -4415,7 +4443,7 @@ pub struct Event {
     /// Exactly one is set.
     #[prost(
         oneof = "event::Kind",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, 63, 64, 65, 66, 67, 68, 69, 70, 71, 72, 73, 74, 75, 76, 77, 78, 79, 80, 81, 82, 83, 84, 85, 86, 87, 88, 89, 92, 93, 94, 95"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, 63, 64, 65, 66, 67, 68, 69, 70, 71, 72, 73, 74, 75, 76, 77, 78, 79, 80, 81, 82, 83, 84, 85, 86, 87, 88, 89, 92, 93, 94, 95, 96"
     )]
     pub kind: ::core::option::Option<event::Kind>,
 }
@@ -4703,6 +4731,9 @@ pub mod event {
         /// What stands of a bill after a revision.
         #[prost(message, tag = "95")]
         BillRevised(super::BillRevised),
+        /// What an area owes an institution for the withdrawn recoveries of a bill.
+        #[prost(message, tag = "96")]
+        DebtSet(super::DebtSet),
     }
 }
 impl ::prost::Name for Event {
@@ -6966,6 +6997,26 @@ impl ::prost::Name for BillRevised {
         "/gongji.v1.BillRevised".into()
     }
 }
+/// A recovery was withdrawn, or a refund has lowered the debt from that. An event before this one has moved any money.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct DebtSet {
+    /// The last settlement of the bill: "INDEX-PLACE".
+    #[prost(string, tag = "1")]
+    pub payment: ::prost::alloc::string::String,
+    /// What the area that was paid owes the institution for this bill, in yuan.
+    #[prost(string, tag = "2")]
+    pub debt: ::prost::alloc::string::String,
+}
+impl ::prost::Name for DebtSet {
+    const NAME: &'static str = "DebtSet";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.DebtSet".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.DebtSet".into()
+    }
+}
 /// The outcome of a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]
@@ -8353,6 +8404,9 @@ pub struct GetRelationResponse {
     /// The relation.
     #[prost(message, optional, tag = "2")]
     pub relation: ::core::option::Option<Relation>,
+    /// Where its money is.
+    #[prost(message, optional, tag = "3")]
+    pub money: ::core::option::Option<RelationMoney>,
 }
 impl ::prost::Name for GetRelationResponse {
     const NAME: &'static str = "GetRelationResponse";
@@ -8362,6 +8416,41 @@ impl ::prost::Name for GetRelationResponse {
     }
     fn type_url() -> ::prost::alloc::string::String {
         "/gongji.v1.GetRelationResponse".into()
+    }
+}
+/// The money of a relation, in yuan, also after its end. `granted` is the sum of all other amounts.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RelationMoney {
+    /// All quota that was ever given. For direct aid, it is what is paid or held.
+    #[prost(string, tag = "1")]
+    pub granted: ::prost::alloc::string::String,
+    /// What it pays of bills, less refunds and recoveries.
+    #[prost(string, tag = "2")]
+    pub paid: ::prost::alloc::string::String,
+    /// What the donor has back.
+    #[prost(string, tag = "3")]
+    pub returned: ::prost::alloc::string::String,
+    /// What is left in the quota.
+    #[prost(string, tag = "4")]
+    pub unused: ::prost::alloc::string::String,
+    /// What is held for authorised spending.
+    #[prost(string, tag = "5")]
+    pub held: ::prost::alloc::string::String,
+    /// What has left the quota, and is still frozen.
+    #[prost(string, tag = "6")]
+    pub frozen: ::prost::alloc::string::String,
+    /// The time from which all of that is free. Absent if nothing is frozen.
+    #[prost(message, optional, tag = "7")]
+    pub frozen_until: ::core::option::Option<::prost_types::Timestamp>,
+}
+impl ::prost::Name for RelationMoney {
+    const NAME: &'static str = "RelationMoney";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.RelationMoney".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.RelationMoney".into()
     }
 }
 /// A request for the relations of a person.
@@ -8585,6 +8674,13 @@ pub struct BillRecord {
     /// no money is not among them.
     #[prost(message, repeated, tag = "7")]
     pub changes: ::prost::alloc::vec::Vec<BillChange>,
+    /// The reasons for `unaided`, for each relative, also if the last revision has moved no money. Below rule level 10, the ledger
+    /// has not kept those of such a revision.
+    #[prost(message, repeated, tag = "8")]
+    pub obstacles: ::prost::alloc::vec::Vec<Obstacle>,
+    /// The part of `recovered` that the area owes the institution, because it has withdrawn recoveries, in yuan.
+    #[prost(string, tag = "9")]
+    pub debt: ::prost::alloc::string::String,
 }
 impl ::prost::Name for BillRecord {
     const NAME: &'static str = "BillRecord";
@@ -8594,6 +8690,228 @@ impl ::prost::Name for BillRecord {
     }
     fn type_url() -> ::prost::alloc::string::String {
         "/gongji.v1.BillRecord".into()
+    }
+}
+/// A bill as it stands. Its amounts are in yuan.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct BillRow {
+    /// Its last settlement, or if `partial` the last one with the donor's money: "INDEX-PLACE".
+    #[prost(string, tag = "1")]
+    pub payment: ::prost::alloc::string::String,
+    /// The time of that settlement.
+    #[prost(message, optional, tag = "2")]
+    pub at: ::core::option::Option<::prost_types::Timestamp>,
+    /// The patient or the insured person: a UUID.
+    #[prost(string, tag = "3")]
+    pub beneficiary: ::prost::alloc::string::String,
+    /// The institution's code. Empty for a premium.
+    #[prost(string, tag = "4")]
+    pub institution: ::prost::alloc::string::String,
+    /// The payee's area, by its six digits.
+    #[prost(string, tag = "5")]
+    pub area: ::prost::alloc::string::String,
+    /// The premium. Unspecified for a personal share.
+    #[prost(enumeration = "Premium", tag = "6")]
+    pub premium: i32,
+    /// The premium's year, or 0 for a personal share.
+    #[prost(uint32, tag = "7")]
+    pub premium_year: u32,
+    /// The number of the bill. Empty if there is none.
+    #[prost(string, tag = "8")]
+    pub bill: ::prost::alloc::string::String,
+    /// Its highest revision, or 0 if it has none.
+    #[prost(uint32, tag = "9")]
+    pub revision: u32,
+    /// Its present amount: that of its highest revision, or else the personal share less refunds. Zero if it is cancelled.
+    #[prost(string, tag = "10")]
+    pub amount: ::prost::alloc::string::String,
+    /// The aid that stands on it. Relatives are paying that, less `recovered`.
+    #[prost(string, tag = "11")]
+    pub aid: ::prost::alloc::string::String,
+    /// The part of the aid that the agency has recovered.
+    #[prost(string, tag = "12")]
+    pub recovered: ::prost::alloc::string::String,
+    /// The part from the own account, less refunds and recoveries.
+    #[prost(string, tag = "13")]
+    pub own: ::prost::alloc::string::String,
+    /// What the area owes the institution, because it has withdrawn recoveries.
+    #[prost(string, tag = "14")]
+    pub debt: ::prost::alloc::string::String,
+    /// Its state.
+    #[prost(enumeration = "BillState", tag = "15")]
+    pub state: i32,
+    /// The reasons why a part of `amount` is left to pay, as in Payment.
+    #[prost(message, repeated, tag = "16")]
+    pub obstacles: ::prost::alloc::vec::Vec<Obstacle>,
+    /// True if the caller sees only the parts of the donors for whom it reads. Then `amount`, `aid`, `recovered` and `state`
+    /// count only these, and the rest is left out, as in Payment.
+    #[prost(bool, tag = "17")]
+    pub partial: bool,
+    /// The relatives who are paying, in the order of deduction.
+    #[prost(message, repeated, tag = "18")]
+    pub payers: ::prost::alloc::vec::Vec<BillPayer>,
+}
+impl ::prost::Name for BillRow {
+    const NAME: &'static str = "BillRow";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.BillRow".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.BillRow".into()
+    }
+}
+/// A relative's part of a bill.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct BillPayer {
+    /// The relation: "INDEX-PLACE".
+    #[prost(string, tag = "1")]
+    pub relation: ::prost::alloc::string::String,
+    /// The donor: a UUID.
+    #[prost(string, tag = "2")]
+    pub donor: ::prost::alloc::string::String,
+    /// What she is paying, less refunds and recoveries, in yuan.
+    #[prost(string, tag = "3")]
+    pub amount: ::prost::alloc::string::String,
+}
+impl ::prost::Name for BillPayer {
+    const NAME: &'static str = "BillPayer";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.BillPayer".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.BillPayer".into()
+    }
+}
+/// Asks for the bills of a person.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ListBillsRequest {
+    /// The person: a UUID.
+    #[prost(string, tag = "1")]
+    pub person: ::prost::alloc::string::String,
+    /// The side. SIDE_BENEFICIARY is for the person's own bills, and SIDE_DONOR for those of others with the person's money.
+    #[prost(enumeration = "Side", tag = "2")]
+    pub side: i32,
+    /// A filter for bills with this `amount`, `aid` or part of a relative, in yuan. Empty for all.
+    #[prost(string, tag = "3")]
+    pub amount: ::prost::alloc::string::String,
+    /// The most rows of a page. 0 stands for 100, and 1000 is the limit.
+    #[prost(uint32, tag = "4")]
+    pub page_size: u32,
+    /// The `next_page_token` of the last page. Empty for the first page. All other fields must stay
+    /// the same.
+    #[prost(string, tag = "5")]
+    pub page_token: ::prost::alloc::string::String,
+    /// The consistency of the answer.
+    #[prost(message, optional, tag = "6")]
+    pub consistency: ::core::option::Option<Consistency>,
+}
+impl ::prost::Name for ListBillsRequest {
+    const NAME: &'static str = "ListBillsRequest";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.ListBillsRequest".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.ListBillsRequest".into()
+    }
+}
+/// A page of a person's bills.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ListBillsResponse {
+    /// The origin of the answer.
+    #[prost(message, optional, tag = "1")]
+    pub header: ::core::option::Option<ReplyHeader>,
+    /// The bills, by their last settlements, the newest first. A page may be empty although more follow.
+    #[prost(message, repeated, tag = "2")]
+    pub bills: ::prost::alloc::vec::Vec<BillRow>,
+    /// The token for the next page. Empty on the last page.
+    #[prost(string, tag = "3")]
+    pub next_page_token: ::prost::alloc::string::String,
+}
+impl ::prost::Name for ListBillsResponse {
+    const NAME: &'static str = "ListBillsResponse";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.ListBillsResponse".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.ListBillsResponse".into()
+    }
+}
+/// Asks for the recovered bills that were lowered afterwards.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ListLoweredBillsRequest {
+    /// The month of the recoveries: "2026-10".
+    #[prost(string, tag = "1")]
+    pub month: ::prost::alloc::string::String,
+    /// The most rows of a page. 0 stands for 100, and 1000 is the limit.
+    #[prost(uint32, tag = "2")]
+    pub page_size: u32,
+    /// The `next_page_token` of the last page. Empty for the first page. All other fields must stay
+    /// the same.
+    #[prost(string, tag = "3")]
+    pub page_token: ::prost::alloc::string::String,
+    /// The consistency of the answer.
+    #[prost(message, optional, tag = "4")]
+    pub consistency: ::core::option::Option<Consistency>,
+}
+impl ::prost::Name for ListLoweredBillsRequest {
+    const NAME: &'static str = "ListLoweredBillsRequest";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.ListLoweredBillsRequest".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.ListLoweredBillsRequest".into()
+    }
+}
+/// A page of recovered bills that were lowered afterwards.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ListLoweredBillsResponse {
+    /// The origin of the answer.
+    #[prost(message, optional, tag = "1")]
+    pub header: ::core::option::Option<ReplyHeader>,
+    /// One row for each recovery that stands, the oldest first. A page may be empty although more follow.
+    #[prost(message, repeated, tag = "2")]
+    pub lowered: ::prost::alloc::vec::Vec<LoweredBill>,
+    /// The token for the next page. Empty on the last page.
+    #[prost(string, tag = "3")]
+    pub next_page_token: ::prost::alloc::string::String,
+}
+impl ::prost::Name for ListLoweredBillsResponse {
+    const NAME: &'static str = "ListLoweredBillsResponse";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.ListLoweredBillsResponse".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.ListLoweredBillsResponse".into()
+    }
+}
+/// A bill that its institution has lowered or cancelled after a recovery.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct LoweredBill {
+    /// The recovery.
+    #[prost(message, optional, tag = "1")]
+    pub recovery: ::core::option::Option<RefundRecord>,
+    /// The bill as it stands.
+    #[prost(message, optional, tag = "2")]
+    pub bill: ::core::option::Option<BillRow>,
+    /// The patient's bills at that institution that were settled after this one, the oldest first. They are the first 20
+    /// among the patient's last 1000 settlements.
+    #[prost(message, repeated, tag = "3")]
+    pub later: ::prost::alloc::vec::Vec<BillRow>,
+}
+impl ::prost::Name for LoweredBill {
+    const NAME: &'static str = "LoweredBill";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.LoweredBill".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.LoweredBill".into()
     }
 }
 /// A transaction that has moved money of a bill.
@@ -10433,6 +10751,9 @@ pub struct RefundRecord {
     /// True if the caller sees only the parts of the donors for whom it reads, as in `Payment`.
     #[prost(bool, tag = "12")]
     pub partial: bool,
+    /// The case number with which that recovery was withdrawn. Unless it is `undone`, the donors have kept the money.
+    #[prost(string, optional, tag = "13")]
+    pub withdrawal: ::core::option::Option<::prost::alloc::string::String>,
 }
 impl ::prost::Name for RefundRecord {
     const NAME: &'static str = "RefundRecord";
@@ -12069,6 +12390,43 @@ impl Side {
         }
     }
 }
+/// The state of a bill.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum BillState {
+    /// Not specified.
+    Unspecified = 0,
+    /// It stands, with its present amount.
+    Settled = 1,
+    /// It stands, and the agency has recovered a part of it or all.
+    Recovered = 2,
+    /// Nothing of it stands.
+    Cancelled = 3,
+}
+impl BillState {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Unspecified => "BILL_STATE_UNSPECIFIED",
+            Self::Settled => "BILL_STATE_SETTLED",
+            Self::Recovered => "BILL_STATE_RECOVERED",
+            Self::Cancelled => "BILL_STATE_CANCELLED",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "BILL_STATE_UNSPECIFIED" => Some(Self::Unspecified),
+            "BILL_STATE_SETTLED" => Some(Self::Settled),
+            "BILL_STATE_RECOVERED" => Some(Self::Recovered),
+            "BILL_STATE_CANCELLED" => Some(Self::Cancelled),
+            _ => None,
+        }
+    }
+}
 /// The state of a settlement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]
@@ -12170,6 +12528,8 @@ pub enum MovementKind {
     /// Refunded money belongs to another area, because the account has moved there. The area that had
     /// paid owes it. If such a refund is reversed, it owes less.
     Portability = 4,
+    /// The area's debt to an institution for withdrawn recoveries has changed. The row stays inside that area, and no account pays it.
+    Debt = 5,
 }
 impl MovementKind {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -12183,6 +12543,7 @@ impl MovementKind {
             Self::Refund => "MOVEMENT_KIND_REFUND",
             Self::Undoing => "MOVEMENT_KIND_UNDOING",
             Self::Portability => "MOVEMENT_KIND_PORTABILITY",
+            Self::Debt => "MOVEMENT_KIND_DEBT",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -12193,6 +12554,7 @@ impl MovementKind {
             "MOVEMENT_KIND_REFUND" => Some(Self::Refund),
             "MOVEMENT_KIND_UNDOING" => Some(Self::Undoing),
             "MOVEMENT_KIND_PORTABILITY" => Some(Self::Portability),
+            "MOVEMENT_KIND_DEBT" => Some(Self::Debt),
             _ => None,
         }
     }
@@ -12471,10 +12833,10 @@ pub mod query_client {
         missing_docs,
         clippy::wildcard_imports,
         clippy::let_unit_value,
-        clippy::double_must_use,
+        clippy::double_must_use
     )]
-    use tonic::codegen::*;
     use tonic::codegen::http::Uri;
+    use tonic::codegen::*;
     /// Reads the ledger. Any node answers from its own copy. A record that is missing, or that the caller
     /// may not see, fails with NOT_FOUND. If the node does not reach an `at_least` index in time, the call
     /// fails with UNAVAILABLE and the reason INDEX_NOT_REACHED. No answer has personal data except for
@@ -12509,22 +12871,18 @@ pub mod query_client {
             let inner = tonic::client::Grpc::with_origin(inner, origin);
             Self { inner }
         }
-        pub fn with_interceptor<F>(
-            inner: T,
-            interceptor: F,
-        ) -> QueryClient<InterceptedService<T, F>>
+        pub fn with_interceptor<F>(inner: T, interceptor: F) -> QueryClient<InterceptedService<T, F>>
         where
             F: tonic::service::Interceptor,
             T::ResponseBody: Default,
             T: tonic::codegen::Service<
-                http::Request<tonic::body::Body>,
-                Response = http::Response<
-                    <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
+                    http::Request<tonic::body::Body>,
+                    Response = http::Response<
+                        <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
+                    >,
                 >,
-            >,
-            <T as tonic::codegen::Service<
-                http::Request<tonic::body::Body>,
-            >>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
+            <T as tonic::codegen::Service<http::Request<tonic::body::Body>>>::Error:
+                Into<StdError> + std::marker::Send + std::marker::Sync,
         {
             QueryClient::new(InterceptedService::new(inner, interceptor))
         }
@@ -12563,22 +12921,13 @@ pub mod query_client {
         pub async fn get_person(
             &mut self,
             request: impl tonic::IntoRequest<super::GetPersonRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetPersonResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetPersonResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Query/GetPerson",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetPerson");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetPerson"));
             self.inner.unary(req, path, codec).await
@@ -12587,25 +12936,15 @@ pub mod query_client {
         pub async fn get_balances(
             &mut self,
             request: impl tonic::IntoRequest<super::GetBalancesRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetBalancesResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetBalancesResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Query/GetBalances",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetBalances");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Query", "GetBalances"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetBalances"));
             self.inner.unary(req, path, codec).await
         }
         /// The money that would pay a person's bill now, from each source, and the obstacles of the sources
@@ -12613,75 +12952,45 @@ pub mod query_client {
         pub async fn get_spendable(
             &mut self,
             request: impl tonic::IntoRequest<super::GetSpendableRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetSpendableResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetSpendableResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Query/GetSpendable",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetSpendable");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Query", "GetSpendable"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetSpendable"));
             self.inner.unary(req, path, codec).await
         }
         /// The credits with a reference, the fundings and the debits of a person's account, the newest first.
         pub async fn list_bookings(
             &mut self,
             request: impl tonic::IntoRequest<super::ListBookingsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListBookingsResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::ListBookingsResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Query/ListBookings",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/ListBookings");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Query", "ListBookings"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "ListBookings"));
             self.inner.unary(req, path, codec).await
         }
         /// The applications for quota (共济申请) of a donor, the newest first.
         pub async fn list_applications(
             &mut self,
             request: impl tonic::IntoRequest<super::ListApplicationsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListApplicationsResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::ListApplicationsResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Query/ListApplications",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/ListApplications");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Query", "ListApplications"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "ListApplications"));
             self.inner.unary(req, path, codec).await
         }
         /// The accounts that an area or a province keeps, as of one log index, in the order in which their
@@ -12697,18 +13006,11 @@ pub mod query_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Query/ListAccounts",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/ListAccounts");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Query", "ListAccounts"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "ListAccounts"));
             self.inner.server_streaming(req, path, codec).await
         }
         /// What the own book of a province must show for each account, as of one log index. The list has every
@@ -12724,18 +13026,11 @@ pub mod query_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Query/ListBookAccounts",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/ListBookAccounts");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Query", "ListBookAccounts"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "ListBookAccounts"));
             self.inner.server_streaming(req, path, codec).await
         }
         /// The credit, funding or debit that has used a reference in an area. For that area, and for those
@@ -12743,100 +13038,60 @@ pub mod query_client {
         pub async fn get_booking(
             &mut self,
             request: impl tonic::IntoRequest<super::GetBookingRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetBookingResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetBookingResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Query/GetBooking",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetBooking");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Query", "GetBooking"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetBooking"));
             self.inner.unary(req, path, codec).await
         }
         /// A relation with its quota.
         pub async fn get_relation(
             &mut self,
             request: impl tonic::IntoRequest<super::GetRelationRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetRelationResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetRelationResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Query/GetRelation",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetRelation");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Query", "GetRelation"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetRelation"));
             self.inner.unary(req, path, codec).await
         }
         /// The relations of a person, as donor or as beneficiary.
         pub async fn list_relations(
             &mut self,
             request: impl tonic::IntoRequest<super::ListRelationsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListRelationsResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::ListRelationsResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Query/ListRelations",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/ListRelations");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Query", "ListRelations"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "ListRelations"));
             self.inner.unary(req, path, codec).await
         }
         /// A settlement with its payments and refunds.
         pub async fn get_payment(
             &mut self,
             request: impl tonic::IntoRequest<super::GetPaymentRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetPaymentResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetPaymentResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Query/GetPayment",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetPayment");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Query", "GetPayment"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetPayment"));
             self.inner.unary(req, path, codec).await
         }
         /// The payments of an institution with a reference, the newest first, and the last payment of the bill
@@ -12845,25 +13100,15 @@ pub mod query_client {
         pub async fn find_payment(
             &mut self,
             request: impl tonic::IntoRequest<super::FindPaymentRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::FindPaymentResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::FindPaymentResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Query/FindPayment",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/FindPayment");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Query", "FindPayment"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "FindPayment"));
             self.inner.unary(req, path, codec).await
         }
         /// A bill with its last revision, its aid, and the payments behind it. It is shown to those who read for
@@ -12871,22 +13116,47 @@ pub mod query_client {
         pub async fn get_bill(
             &mut self,
             request: impl tonic::IntoRequest<super::GetBillRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetBillResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetBillResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetBill");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetBill"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// The bills of a person as they stand, one row for each, the newest first: those of a patient, or those of others that
+        /// a donor has paid.
+        pub async fn list_bills(
+            &mut self,
+            request: impl tonic::IntoRequest<super::ListBillsRequest>,
+        ) -> std::result::Result<tonic::Response<super::ListBillsResponse>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+            let codec = crate::counted::Counted::default();
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/ListBills");
+            let mut req = request.into_request();
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "ListBills"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// The bills that were recovered in a month and have been lowered or cancelled since, each with the patient's later bills at
+        /// that institution. A new bill may be for the same treatment. An agency gets those of the institutions in its areas.
+        pub async fn list_lowered_bills(
+            &mut self,
+            request: impl tonic::IntoRequest<super::ListLoweredBillsRequest>,
+        ) -> std::result::Result<tonic::Response<super::ListLoweredBillsResponse>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+            let codec = crate::counted::Counted::default();
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/ListLoweredBills");
+            let mut req = request.into_request();
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "ListLoweredBills"));
             self.inner.unary(req, path, codec).await
         }
         /// The payments of a person, the newest first (消费记录): those for a beneficiary, or those of others
@@ -12894,75 +13164,45 @@ pub mod query_client {
         pub async fn list_payments(
             &mut self,
             request: impl tonic::IntoRequest<super::ListPaymentsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListPaymentsResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::ListPaymentsResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Query/ListPayments",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/ListPayments");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Query", "ListPayments"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "ListPayments"));
             self.inner.unary(req, path, codec).await
         }
         /// The money that a donor added to quotas, the newest first (共济记录).
         pub async fn list_grants(
             &mut self,
             request: impl tonic::IntoRequest<super::ListGrantsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListGrantsResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::ListGrantsResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Query/ListGrants",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/ListGrants");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Query", "ListGrants"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "ListGrants"));
             self.inner.unary(req, path, codec).await
         }
         /// The obligations between areas for a month.
         pub async fn list_obligations(
             &mut self,
             request: impl tonic::IntoRequest<super::ListObligationsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListObligationsResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::ListObligationsResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Query/ListObligations",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/ListObligations");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Query", "ListObligations"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "ListObligations"));
             self.inner.unary(req, path, codec).await
         }
         /// The movements behind the obligations of a month (清算明细). Each row is a part of a transaction
@@ -12970,97 +13210,58 @@ pub mod query_client {
         pub async fn list_movements(
             &mut self,
             request: impl tonic::IntoRequest<super::ListMovementsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListMovementsResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::ListMovementsResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Query/ListMovements",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/ListMovements");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Query", "ListMovements"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "ListMovements"));
             self.inner.unary(req, path, codec).await
         }
         /// A designated institution.
         pub async fn get_institution(
             &mut self,
             request: impl tonic::IntoRequest<super::GetInstitutionRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetInstitutionResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetInstitutionResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Query/GetInstitution",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetInstitution");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Query", "GetInstitution"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetInstitution"));
             self.inner.unary(req, path, codec).await
         }
         /// The designated institutions of a province, in the order of their registration.
         pub async fn list_institutions(
             &mut self,
             request: impl tonic::IntoRequest<super::ListInstitutionsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListInstitutionsResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::ListInstitutionsResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Query/ListInstitutions",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/ListInstitutions");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Query", "ListInstitutions"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "ListInstitutions"));
             self.inner.unary(req, path, codec).await
         }
         /// The policy: current, past and future versions.
         pub async fn get_policy(
             &mut self,
             request: impl tonic::IntoRequest<super::GetPolicyRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetPolicyResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetPolicyResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Query/GetPolicy",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetPolicy");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetPolicy"));
             self.inner.unary(req, path, codec).await
@@ -13069,43 +13270,26 @@ pub mod query_client {
         pub async fn get_province(
             &mut self,
             request: impl tonic::IntoRequest<super::GetProvinceRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetProvinceResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetProvinceResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Query/GetProvince",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetProvince");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Query", "GetProvince"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetProvince"));
             self.inner.unary(req, path, codec).await
         }
         /// A pooling area with the dates from which it is open, and its terms for quotas.
         pub async fn get_area(
             &mut self,
             request: impl tonic::IntoRequest<super::GetAreaRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetAreaResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetAreaResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetArea");
             let mut req = request.into_request();
@@ -13116,22 +13300,13 @@ pub mod query_client {
         pub async fn get_tariff(
             &mut self,
             request: impl tonic::IntoRequest<super::GetTariffRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetTariffResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetTariffResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Query/GetTariff",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetTariff");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetTariff"));
             self.inner.unary(req, path, codec).await
@@ -13140,25 +13315,15 @@ pub mod query_client {
         pub async fn get_calendar(
             &mut self,
             request: impl tonic::IntoRequest<super::GetCalendarRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetCalendarResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetCalendarResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Query/GetCalendar",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetCalendar");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Query", "GetCalendar"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetCalendar"));
             self.inner.unary(req, path, codec).await
         }
         /// An offer of a quota.
@@ -13168,18 +13333,11 @@ pub mod query_client {
         pub async fn get_offer(
             &mut self,
             request: impl tonic::IntoRequest<super::GetOfferRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetOfferResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetOfferResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetOffer");
             let mut req = request.into_request();
@@ -13190,43 +13348,26 @@ pub mod query_client {
         pub async fn get_application(
             &mut self,
             request: impl tonic::IntoRequest<super::GetApplicationRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetApplicationResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetApplicationResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Query/GetApplication",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetApplication");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Query", "GetApplication"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetApplication"));
             self.inner.unary(req, path, codec).await
         }
         /// A spending hold.
         pub async fn get_hold(
             &mut self,
             request: impl tonic::IntoRequest<super::GetHoldRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetHoldResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetHoldResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetHold");
             let mut req = request.into_request();
@@ -13237,22 +13378,13 @@ pub mod query_client {
         pub async fn get_refund(
             &mut self,
             request: impl tonic::IntoRequest<super::GetRefundRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetRefundResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetRefundResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Query/GetRefund",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetRefund");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetRefund"));
             self.inner.unary(req, path, codec).await
@@ -13261,18 +13393,11 @@ pub mod query_client {
         pub async fn get_case(
             &mut self,
             request: impl tonic::IntoRequest<super::GetCaseRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetCaseResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetCaseResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetCase");
             let mut req = request.into_request();
@@ -13283,22 +13408,13 @@ pub mod query_client {
         pub async fn get_period(
             &mut self,
             request: impl tonic::IntoRequest<super::GetPeriodRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetPeriodResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetPeriodResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Query/GetPeriod",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetPeriod");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetPeriod"));
             self.inner.unary(req, path, codec).await
@@ -13307,25 +13423,15 @@ pub mod query_client {
         pub async fn list_clearing(
             &mut self,
             request: impl tonic::IntoRequest<super::ListClearingRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListClearingResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::ListClearingResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Query/ListClearing",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/ListClearing");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Query", "ListClearing"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "ListClearing"));
             self.inner.unary(req, path, codec).await
         }
         /// The clearing lines between provinces for a month, added up by pair of provinces. The amounts of
@@ -13333,25 +13439,16 @@ pub mod query_client {
         pub async fn list_province_clearing(
             &mut self,
             request: impl tonic::IntoRequest<super::ListProvinceClearingRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListProvinceClearingResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::ListProvinceClearingResponse>, tonic::Status>
+        {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Query/ListProvinceClearing",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/ListProvinceClearing");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Query", "ListProvinceClearing"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "ListProvinceClearing"));
             self.inner.unary(req, path, codec).await
         }
         /// The payables and receivables of all provinces for a month. The amounts of an open month are
@@ -13359,43 +13456,26 @@ pub mod query_client {
         pub async fn list_positions(
             &mut self,
             request: impl tonic::IntoRequest<super::ListPositionsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListPositionsResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::ListPositionsResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Query/ListPositions",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/ListPositions");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Query", "ListPositions"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "ListPositions"));
             self.inner.unary(req, path, codec).await
         }
         /// A province's prepayment fund (预付金), with the part that a month uses.
         pub async fn get_fund(
             &mut self,
             request: impl tonic::IntoRequest<super::GetFundRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetFundResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetFundResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetFund");
             let mut req = request.into_request();
@@ -13406,25 +13486,15 @@ pub mod query_client {
         pub async fn get_statistics(
             &mut self,
             request: impl tonic::IntoRequest<super::GetStatisticsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetStatisticsResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetStatisticsResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Query/GetStatistics",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetStatistics");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Query", "GetStatistics"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetStatistics"));
             self.inner.unary(req, path, codec).await
         }
         /// The payments and refunds of a day (对账), in the order of the log. The last message has the
@@ -13439,15 +13509,9 @@ pub mod query_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Query/Reconcile",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/Reconcile");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "Reconcile"));
             self.inner.server_streaming(req, path, codec).await
@@ -13456,25 +13520,15 @@ pub mod query_client {
         pub async fn get_decision(
             &mut self,
             request: impl tonic::IntoRequest<super::GetDecisionRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetDecisionResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetDecisionResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Query/GetDecision",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetDecision");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Query", "GetDecision"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetDecision"));
             self.inner.unary(req, path, codec).await
         }
         /// The decisions that a certificate or a member of staff has sent, the newest first. An agency gets
@@ -13482,25 +13536,15 @@ pub mod query_client {
         pub async fn list_decisions(
             &mut self,
             request: impl tonic::IntoRequest<super::ListDecisionsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListDecisionsResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::ListDecisionsResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Query/ListDecisions",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/ListDecisions");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Query", "ListDecisions"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "ListDecisions"));
             self.inner.unary(req, path, codec).await
         }
         /// The payments and refusals of the last two minutes, as far as this node has applied them, and the
@@ -13508,25 +13552,15 @@ pub mod query_client {
         pub async fn get_activity(
             &mut self,
             request: impl tonic::IntoRequest<super::GetActivityRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetActivityResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetActivityResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Query/GetActivity",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetActivity");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Query", "GetActivity"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetActivity"));
             self.inner.unary(req, path, codec).await
         }
         /// Returns the result that a transaction would have now (预结算), without changing anything. The
@@ -13534,18 +13568,11 @@ pub mod query_client {
         pub async fn forecast(
             &mut self,
             request: impl tonic::IntoRequest<super::ForecastRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ForecastResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::ForecastResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/Forecast");
             let mut req = request.into_request();
@@ -13557,25 +13584,15 @@ pub mod query_client {
         pub async fn find_enrolled(
             &mut self,
             request: impl tonic::IntoRequest<super::FindEnrolledRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::FindEnrolledResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::FindEnrolledResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Query/FindEnrolled",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/FindEnrolled");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Query", "FindEnrolled"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "FindEnrolled"));
             self.inner.unary(req, path, codec).await
         }
         /// Tells whether relatives may pay a patient's bill. The node answers from all that it knows to be
@@ -13585,25 +13602,15 @@ pub mod query_client {
         pub async fn check_donors(
             &mut self,
             request: impl tonic::IntoRequest<super::CheckDonorsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::CheckDonorsResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::CheckDonorsResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Query/CheckDonors",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/CheckDonors");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Query", "CheckDonors"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "CheckDonors"));
             self.inner.unary(req, path, codec).await
         }
         /// The aid that a month has paid for outpatients and at pharmacies, less refunds, in the order of the
@@ -13611,18 +13618,11 @@ pub mod query_client {
         pub async fn list_aid(
             &mut self,
             request: impl tonic::IntoRequest<super::ListAidRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListAidResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::ListAidResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/ListAid");
             let mut req = request.into_request();
@@ -13633,50 +13633,30 @@ pub mod query_client {
         pub async fn get_person_keys(
             &mut self,
             request: impl tonic::IntoRequest<super::GetPersonKeysRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetPersonKeysResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetPersonKeysResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Query/GetPersonKeys",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetPersonKeys");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Query", "GetPersonKeys"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetPersonKeys"));
             self.inner.unary(req, path, codec).await
         }
         /// The last restore of the ledger, and the provinces that are still catching up.
         pub async fn get_restore(
             &mut self,
             request: impl tonic::IntoRequest<super::GetRestoreRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetRestoreResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetRestoreResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Query/GetRestore",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetRestore");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Query", "GetRestore"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetRestore"));
             self.inner.unary(req, path, codec).await
         }
     }
@@ -13689,7 +13669,7 @@ pub mod query_server {
         missing_docs,
         clippy::wildcard_imports,
         clippy::let_unit_value,
-        clippy::double_must_use,
+        clippy::double_must_use
     )]
     use tonic::codegen::*;
     /// Generated trait containing gRPC methods that should be implemented for use with QueryServer.
@@ -13699,20 +13679,14 @@ pub mod query_server {
         async fn get_person(
             &self,
             request: tonic::Request<super::GetPersonRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetPersonResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetPersonResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// A person's balances: the account, the quotas given, and the quotas received.
         async fn get_balances(
             &self,
             request: tonic::Request<super::GetBalancesRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetBalancesResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetBalancesResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The money that would pay a person's bill now, from each source, and the obstacles of the sources
@@ -13720,30 +13694,21 @@ pub mod query_server {
         async fn get_spendable(
             &self,
             request: tonic::Request<super::GetSpendableRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetSpendableResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetSpendableResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The credits with a reference, the fundings and the debits of a person's account, the newest first.
         async fn list_bookings(
             &self,
             request: tonic::Request<super::ListBookingsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListBookingsResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::ListBookingsResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The applications for quota (共济申请) of a donor, the newest first.
         async fn list_applications(
             &self,
             request: tonic::Request<super::ListApplicationsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListApplicationsResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::ListApplicationsResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The accounts that an area or a province keeps, as of one log index, in the order in which their
@@ -13752,10 +13717,8 @@ pub mod query_server {
         async fn list_accounts(
             &self,
             request: tonic::Request<super::ListAccountsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<BoxStream<super::ListAccountsResponse>>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<BoxStream<super::ListAccountsResponse>>, tonic::Status>
+        {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// What the own book of a province must show for each account, as of one log index. The list has every
@@ -13764,10 +13727,8 @@ pub mod query_server {
         async fn list_book_accounts(
             &self,
             request: tonic::Request<super::ListBookAccountsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<BoxStream<super::ListBookAccountsResponse>>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<BoxStream<super::ListBookAccountsResponse>>, tonic::Status>
+        {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The credit, funding or debit that has used a reference in an area. For that area, and for those
@@ -13775,40 +13736,28 @@ pub mod query_server {
         async fn get_booking(
             &self,
             request: tonic::Request<super::GetBookingRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetBookingResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetBookingResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// A relation with its quota.
         async fn get_relation(
             &self,
             request: tonic::Request<super::GetRelationRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetRelationResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetRelationResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The relations of a person, as donor or as beneficiary.
         async fn list_relations(
             &self,
             request: tonic::Request<super::ListRelationsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListRelationsResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::ListRelationsResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// A settlement with its payments and refunds.
         async fn get_payment(
             &self,
             request: tonic::Request<super::GetPaymentRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetPaymentResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetPaymentResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The payments of an institution with a reference, the newest first, and the last payment of the bill
@@ -13817,10 +13766,7 @@ pub mod query_server {
         async fn find_payment(
             &self,
             request: tonic::Request<super::FindPaymentRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::FindPaymentResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::FindPaymentResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// A bill with its last revision, its aid, and the payments behind it. It is shown to those who read for
@@ -13828,10 +13774,23 @@ pub mod query_server {
         async fn get_bill(
             &self,
             request: tonic::Request<super::GetBillRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetBillResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetBillResponse>, tonic::Status> {
+            Err(tonic::Status::unimplemented("Not yet implemented"))
+        }
+        /// The bills of a person as they stand, one row for each, the newest first: those of a patient, or those of others that
+        /// a donor has paid.
+        async fn list_bills(
+            &self,
+            request: tonic::Request<super::ListBillsRequest>,
+        ) -> std::result::Result<tonic::Response<super::ListBillsResponse>, tonic::Status> {
+            Err(tonic::Status::unimplemented("Not yet implemented"))
+        }
+        /// The bills that were recovered in a month and have been lowered or cancelled since, each with the patient's later bills at
+        /// that institution. A new bill may be for the same treatment. An agency gets those of the institutions in its areas.
+        async fn list_lowered_bills(
+            &self,
+            request: tonic::Request<super::ListLoweredBillsRequest>,
+        ) -> std::result::Result<tonic::Response<super::ListLoweredBillsResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The payments of a person, the newest first (消费记录): those for a beneficiary, or those of others
@@ -13839,30 +13798,21 @@ pub mod query_server {
         async fn list_payments(
             &self,
             request: tonic::Request<super::ListPaymentsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListPaymentsResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::ListPaymentsResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The money that a donor added to quotas, the newest first (共济记录).
         async fn list_grants(
             &self,
             request: tonic::Request<super::ListGrantsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListGrantsResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::ListGrantsResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The obligations between areas for a month.
         async fn list_obligations(
             &self,
             request: tonic::Request<super::ListObligationsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListObligationsResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::ListObligationsResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The movements behind the obligations of a month (清算明细). Each row is a part of a transaction
@@ -13870,80 +13820,56 @@ pub mod query_server {
         async fn list_movements(
             &self,
             request: tonic::Request<super::ListMovementsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListMovementsResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::ListMovementsResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// A designated institution.
         async fn get_institution(
             &self,
             request: tonic::Request<super::GetInstitutionRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetInstitutionResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetInstitutionResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The designated institutions of a province, in the order of their registration.
         async fn list_institutions(
             &self,
             request: tonic::Request<super::ListInstitutionsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListInstitutionsResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::ListInstitutionsResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The policy: current, past and future versions.
         async fn get_policy(
             &self,
             request: tonic::Request<super::GetPolicyRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetPolicyResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetPolicyResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// A province with its in-province kinship scope and its terms for donors.
         async fn get_province(
             &self,
             request: tonic::Request<super::GetProvinceRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetProvinceResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetProvinceResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// A pooling area with the dates from which it is open, and its terms for quotas.
         async fn get_area(
             &self,
             request: tonic::Request<super::GetAreaRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetAreaResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetAreaResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// An area's tariff for a premium of a year.
         async fn get_tariff(
             &self,
             request: tonic::Request<super::GetTariffRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetTariffResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetTariffResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The holidays and extra working days of a year.
         async fn get_calendar(
             &self,
             request: tonic::Request<super::GetCalendarRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetCalendarResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetCalendarResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// An offer of a quota.
@@ -13953,70 +13879,49 @@ pub mod query_server {
         async fn get_offer(
             &self,
             request: tonic::Request<super::GetOfferRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetOfferResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetOfferResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// An application for quota (共济申请), with the answer of the donor's province.
         async fn get_application(
             &self,
             request: tonic::Request<super::GetApplicationRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetApplicationResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetApplicationResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// A spending hold.
         async fn get_hold(
             &self,
             request: tonic::Request<super::GetHoldRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetHoldResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetHoldResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// A refund, or the reversal of one.
         async fn get_refund(
             &self,
             request: tonic::Request<super::GetRefundRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetRefundResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetRefundResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// A transfer of insurance to another province (转移接续).
         async fn get_case(
             &self,
             request: tonic::Request<super::GetCaseRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetCaseResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetCaseResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// A month that is closed or being closed.
         async fn get_period(
             &self,
             request: tonic::Request<super::GetPeriodRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetPeriodResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetPeriodResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The clearing lines of a closed month, which must be paid.
         async fn list_clearing(
             &self,
             request: tonic::Request<super::ListClearingRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListClearingResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::ListClearingResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The clearing lines between provinces for a month, added up by pair of provinces. The amounts of
@@ -14024,10 +13929,8 @@ pub mod query_server {
         async fn list_province_clearing(
             &self,
             request: tonic::Request<super::ListProvinceClearingRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListProvinceClearingResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::ListProvinceClearingResponse>, tonic::Status>
+        {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The payables and receivables of all provinces for a month. The amounts of an open month are
@@ -14035,30 +13938,21 @@ pub mod query_server {
         async fn list_positions(
             &self,
             request: tonic::Request<super::ListPositionsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListPositionsResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::ListPositionsResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// A province's prepayment fund (预付金), with the part that a month uses.
         async fn get_fund(
             &self,
             request: tonic::Request<super::GetFundRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetFundResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetFundResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The official statistical report: person-times and amounts from January to a month.
         async fn get_statistics(
             &self,
             request: tonic::Request<super::GetStatisticsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetStatisticsResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetStatisticsResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The payments and refunds of a day (对账), in the order of the log. The last message has the
@@ -14066,20 +13960,15 @@ pub mod query_server {
         async fn reconcile(
             &self,
             request: tonic::Request<super::ReconcileRequest>,
-        ) -> std::result::Result<
-            tonic::Response<BoxStream<super::ReconcileResponse>>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<BoxStream<super::ReconcileResponse>>, tonic::Status>
+        {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The sender of a decision. For agencies and auditors.
         async fn get_decision(
             &self,
             request: tonic::Request<super::GetDecisionRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetDecisionResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetDecisionResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The decisions that a certificate or a member of staff has sent, the newest first. An agency gets
@@ -14087,10 +13976,7 @@ pub mod query_server {
         async fn list_decisions(
             &self,
             request: tonic::Request<super::ListDecisionsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListDecisionsResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::ListDecisionsResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The payments and refusals of the last two minutes, as far as this node has applied them, and the
@@ -14098,10 +13984,7 @@ pub mod query_server {
         async fn get_activity(
             &self,
             request: tonic::Request<super::GetActivityRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetActivityResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetActivityResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// Returns the result that a transaction would have now (预结算), without changing anything. The
@@ -14109,10 +13992,7 @@ pub mod query_server {
         async fn forecast(
             &self,
             request: tonic::Request<super::ForecastRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ForecastResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::ForecastResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// Those of some persons whom any agency has enrolled. For agencies and their staff, who find the
@@ -14120,10 +14000,7 @@ pub mod query_server {
         async fn find_enrolled(
             &self,
             request: tonic::Request<super::FindEnrolledRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::FindEnrolledResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::FindEnrolledResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// Tells whether relatives may pay a patient's bill. The node answers from all that it knows to be
@@ -14133,10 +14010,7 @@ pub mod query_server {
         async fn check_donors(
             &self,
             request: tonic::Request<super::CheckDonorsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::CheckDonorsResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::CheckDonorsResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The aid that a month has paid for outpatients and at pharmacies, less refunds, in the order of the
@@ -14144,30 +14018,21 @@ pub mod query_server {
         async fn list_aid(
             &self,
             request: tonic::Request<super::ListAidRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListAidResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::ListAidResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The fingerprints of the pseudonymisation keys. A program that holds another key must not use it.
         async fn get_person_keys(
             &self,
             request: tonic::Request<super::GetPersonKeysRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetPersonKeysResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetPersonKeysResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The last restore of the ledger, and the provinces that are still catching up.
         async fn get_restore(
             &self,
             request: tonic::Request<super::GetRestoreRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetRestoreResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetRestoreResponse>, tonic::Status> {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
     }
@@ -14196,10 +14061,7 @@ pub mod query_server {
                 max_encoding_message_size: None,
             }
         }
-        pub fn with_interceptor<F>(
-            inner: T,
-            interceptor: F,
-        ) -> InterceptedService<Self, F>
+        pub fn with_interceptor<F>(inner: T, interceptor: F) -> InterceptedService<Self, F>
         where
             F: tonic::service::Interceptor,
         {
@@ -14243,10 +14105,7 @@ pub mod query_server {
         type Response = http::Response<tonic::body::Body>;
         type Error = std::convert::Infallible;
         type Future = BoxFuture<Self::Response, Self::Error>;
-        fn poll_ready(
-            &mut self,
-            _cx: &mut Context<'_>,
-        ) -> Poll<std::result::Result<(), Self::Error>> {
+        fn poll_ready(&mut self, _cx: &mut Context<'_>) -> Poll<std::result::Result<(), Self::Error>> {
             Poll::Ready(Ok(()))
         }
         fn call(&mut self, req: http::Request<B>) -> Self::Future {
@@ -14254,21 +14113,12 @@ pub mod query_server {
                 "/gongji.v1.Query/GetPerson" => {
                     #[allow(non_camel_case_types)]
                     struct GetPersonSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetPersonRequest>
-                    for GetPersonSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetPersonRequest> for GetPersonSvc<T> {
                         type Response = super::GetPersonResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetPersonRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::GetPersonRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::get_person(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::get_person(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -14297,21 +14147,15 @@ pub mod query_server {
                 "/gongji.v1.Query/GetBalances" => {
                     #[allow(non_camel_case_types)]
                     struct GetBalancesSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetBalancesRequest>
-                    for GetBalancesSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetBalancesRequest> for GetBalancesSvc<T> {
                         type Response = super::GetBalancesResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::GetBalancesRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::get_balances(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::get_balances(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -14340,23 +14184,15 @@ pub mod query_server {
                 "/gongji.v1.Query/GetSpendable" => {
                     #[allow(non_camel_case_types)]
                     struct GetSpendableSvc<T: Query>(pub Arc<T>);
-                    impl<
-                        T: Query,
-                    > tonic::server::UnaryService<super::GetSpendableRequest>
-                    for GetSpendableSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetSpendableRequest> for GetSpendableSvc<T> {
                         type Response = super::GetSpendableResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::GetSpendableRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::get_spendable(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::get_spendable(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -14385,23 +14221,15 @@ pub mod query_server {
                 "/gongji.v1.Query/ListBookings" => {
                     #[allow(non_camel_case_types)]
                     struct ListBookingsSvc<T: Query>(pub Arc<T>);
-                    impl<
-                        T: Query,
-                    > tonic::server::UnaryService<super::ListBookingsRequest>
-                    for ListBookingsSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::ListBookingsRequest> for ListBookingsSvc<T> {
                         type Response = super::ListBookingsResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ListBookingsRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::list_bookings(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::list_bookings(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -14430,23 +14258,15 @@ pub mod query_server {
                 "/gongji.v1.Query/ListApplications" => {
                     #[allow(non_camel_case_types)]
                     struct ListApplicationsSvc<T: Query>(pub Arc<T>);
-                    impl<
-                        T: Query,
-                    > tonic::server::UnaryService<super::ListApplicationsRequest>
-                    for ListApplicationsSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::ListApplicationsRequest> for ListApplicationsSvc<T> {
                         type Response = super::ListApplicationsResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ListApplicationsRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::list_applications(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::list_applications(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -14475,24 +14295,16 @@ pub mod query_server {
                 "/gongji.v1.Query/ListAccounts" => {
                     #[allow(non_camel_case_types)]
                     struct ListAccountsSvc<T: Query>(pub Arc<T>);
-                    impl<
-                        T: Query,
-                    > tonic::server::ServerStreamingService<super::ListAccountsRequest>
-                    for ListAccountsSvc<T> {
+                    impl<T: Query> tonic::server::ServerStreamingService<super::ListAccountsRequest> for ListAccountsSvc<T> {
                         type Response = super::ListAccountsResponse;
                         type ResponseStream = BoxStream<super::ListAccountsResponse>;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::ResponseStream>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::ResponseStream>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ListAccountsRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::list_accounts(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::list_accounts(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -14521,25 +14333,18 @@ pub mod query_server {
                 "/gongji.v1.Query/ListBookAccounts" => {
                     #[allow(non_camel_case_types)]
                     struct ListBookAccountsSvc<T: Query>(pub Arc<T>);
-                    impl<
-                        T: Query,
-                    > tonic::server::ServerStreamingService<
-                        super::ListBookAccountsRequest,
-                    > for ListBookAccountsSvc<T> {
+                    impl<T: Query> tonic::server::ServerStreamingService<super::ListBookAccountsRequest>
+                        for ListBookAccountsSvc<T>
+                    {
                         type Response = super::ListBookAccountsResponse;
                         type ResponseStream = BoxStream<super::ListBookAccountsResponse>;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::ResponseStream>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::ResponseStream>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ListBookAccountsRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::list_book_accounts(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::list_book_accounts(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -14568,21 +14373,15 @@ pub mod query_server {
                 "/gongji.v1.Query/GetBooking" => {
                     #[allow(non_camel_case_types)]
                     struct GetBookingSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetBookingRequest>
-                    for GetBookingSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetBookingRequest> for GetBookingSvc<T> {
                         type Response = super::GetBookingResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::GetBookingRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::get_booking(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::get_booking(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -14611,21 +14410,15 @@ pub mod query_server {
                 "/gongji.v1.Query/GetRelation" => {
                     #[allow(non_camel_case_types)]
                     struct GetRelationSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetRelationRequest>
-                    for GetRelationSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetRelationRequest> for GetRelationSvc<T> {
                         type Response = super::GetRelationResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::GetRelationRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::get_relation(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::get_relation(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -14654,23 +14447,15 @@ pub mod query_server {
                 "/gongji.v1.Query/ListRelations" => {
                     #[allow(non_camel_case_types)]
                     struct ListRelationsSvc<T: Query>(pub Arc<T>);
-                    impl<
-                        T: Query,
-                    > tonic::server::UnaryService<super::ListRelationsRequest>
-                    for ListRelationsSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::ListRelationsRequest> for ListRelationsSvc<T> {
                         type Response = super::ListRelationsResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ListRelationsRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::list_relations(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::list_relations(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -14699,21 +14484,15 @@ pub mod query_server {
                 "/gongji.v1.Query/GetPayment" => {
                     #[allow(non_camel_case_types)]
                     struct GetPaymentSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetPaymentRequest>
-                    for GetPaymentSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetPaymentRequest> for GetPaymentSvc<T> {
                         type Response = super::GetPaymentResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::GetPaymentRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::get_payment(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::get_payment(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -14742,21 +14521,15 @@ pub mod query_server {
                 "/gongji.v1.Query/FindPayment" => {
                     #[allow(non_camel_case_types)]
                     struct FindPaymentSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::FindPaymentRequest>
-                    for FindPaymentSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::FindPaymentRequest> for FindPaymentSvc<T> {
                         type Response = super::FindPaymentResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::FindPaymentRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::find_payment(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::find_payment(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -14785,21 +14558,12 @@ pub mod query_server {
                 "/gongji.v1.Query/GetBill" => {
                     #[allow(non_camel_case_types)]
                     struct GetBillSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetBillRequest>
-                    for GetBillSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetBillRequest> for GetBillSvc<T> {
                         type Response = super::GetBillResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetBillRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::GetBillRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::get_bill(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::get_bill(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -14825,26 +14589,89 @@ pub mod query_server {
                     };
                     Box::pin(fut)
                 }
+                "/gongji.v1.Query/ListBills" => {
+                    #[allow(non_camel_case_types)]
+                    struct ListBillsSvc<T: Query>(pub Arc<T>);
+                    impl<T: Query> tonic::server::UnaryService<super::ListBillsRequest> for ListBillsSvc<T> {
+                        type Response = super::ListBillsResponse;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::ListBillsRequest>) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move { <T as Query>::list_bills(&inner, request).await };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ListBillsSvc(inner);
+                        let codec = crate::counted::Counted::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/gongji.v1.Query/ListLoweredBills" => {
+                    #[allow(non_camel_case_types)]
+                    struct ListLoweredBillsSvc<T: Query>(pub Arc<T>);
+                    impl<T: Query> tonic::server::UnaryService<super::ListLoweredBillsRequest> for ListLoweredBillsSvc<T> {
+                        type Response = super::ListLoweredBillsResponse;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ListLoweredBillsRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move { <T as Query>::list_lowered_bills(&inner, request).await };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ListLoweredBillsSvc(inner);
+                        let codec = crate::counted::Counted::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
                 "/gongji.v1.Query/ListPayments" => {
                     #[allow(non_camel_case_types)]
                     struct ListPaymentsSvc<T: Query>(pub Arc<T>);
-                    impl<
-                        T: Query,
-                    > tonic::server::UnaryService<super::ListPaymentsRequest>
-                    for ListPaymentsSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::ListPaymentsRequest> for ListPaymentsSvc<T> {
                         type Response = super::ListPaymentsResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ListPaymentsRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::list_payments(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::list_payments(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -14873,21 +14700,15 @@ pub mod query_server {
                 "/gongji.v1.Query/ListGrants" => {
                     #[allow(non_camel_case_types)]
                     struct ListGrantsSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::ListGrantsRequest>
-                    for ListGrantsSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::ListGrantsRequest> for ListGrantsSvc<T> {
                         type Response = super::ListGrantsResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ListGrantsRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::list_grants(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::list_grants(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -14916,23 +14737,15 @@ pub mod query_server {
                 "/gongji.v1.Query/ListObligations" => {
                     #[allow(non_camel_case_types)]
                     struct ListObligationsSvc<T: Query>(pub Arc<T>);
-                    impl<
-                        T: Query,
-                    > tonic::server::UnaryService<super::ListObligationsRequest>
-                    for ListObligationsSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::ListObligationsRequest> for ListObligationsSvc<T> {
                         type Response = super::ListObligationsResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ListObligationsRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::list_obligations(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::list_obligations(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -14961,23 +14774,15 @@ pub mod query_server {
                 "/gongji.v1.Query/ListMovements" => {
                     #[allow(non_camel_case_types)]
                     struct ListMovementsSvc<T: Query>(pub Arc<T>);
-                    impl<
-                        T: Query,
-                    > tonic::server::UnaryService<super::ListMovementsRequest>
-                    for ListMovementsSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::ListMovementsRequest> for ListMovementsSvc<T> {
                         type Response = super::ListMovementsResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ListMovementsRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::list_movements(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::list_movements(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -15006,23 +14811,15 @@ pub mod query_server {
                 "/gongji.v1.Query/GetInstitution" => {
                     #[allow(non_camel_case_types)]
                     struct GetInstitutionSvc<T: Query>(pub Arc<T>);
-                    impl<
-                        T: Query,
-                    > tonic::server::UnaryService<super::GetInstitutionRequest>
-                    for GetInstitutionSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetInstitutionRequest> for GetInstitutionSvc<T> {
                         type Response = super::GetInstitutionResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::GetInstitutionRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::get_institution(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::get_institution(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -15051,23 +14848,15 @@ pub mod query_server {
                 "/gongji.v1.Query/ListInstitutions" => {
                     #[allow(non_camel_case_types)]
                     struct ListInstitutionsSvc<T: Query>(pub Arc<T>);
-                    impl<
-                        T: Query,
-                    > tonic::server::UnaryService<super::ListInstitutionsRequest>
-                    for ListInstitutionsSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::ListInstitutionsRequest> for ListInstitutionsSvc<T> {
                         type Response = super::ListInstitutionsResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ListInstitutionsRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::list_institutions(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::list_institutions(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -15096,21 +14885,12 @@ pub mod query_server {
                 "/gongji.v1.Query/GetPolicy" => {
                     #[allow(non_camel_case_types)]
                     struct GetPolicySvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetPolicyRequest>
-                    for GetPolicySvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetPolicyRequest> for GetPolicySvc<T> {
                         type Response = super::GetPolicyResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetPolicyRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::GetPolicyRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::get_policy(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::get_policy(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -15139,21 +14919,15 @@ pub mod query_server {
                 "/gongji.v1.Query/GetProvince" => {
                     #[allow(non_camel_case_types)]
                     struct GetProvinceSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetProvinceRequest>
-                    for GetProvinceSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetProvinceRequest> for GetProvinceSvc<T> {
                         type Response = super::GetProvinceResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::GetProvinceRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::get_province(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::get_province(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -15182,21 +14956,12 @@ pub mod query_server {
                 "/gongji.v1.Query/GetArea" => {
                     #[allow(non_camel_case_types)]
                     struct GetAreaSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetAreaRequest>
-                    for GetAreaSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetAreaRequest> for GetAreaSvc<T> {
                         type Response = super::GetAreaResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetAreaRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::GetAreaRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::get_area(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::get_area(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -15225,21 +14990,12 @@ pub mod query_server {
                 "/gongji.v1.Query/GetTariff" => {
                     #[allow(non_camel_case_types)]
                     struct GetTariffSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetTariffRequest>
-                    for GetTariffSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetTariffRequest> for GetTariffSvc<T> {
                         type Response = super::GetTariffResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetTariffRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::GetTariffRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::get_tariff(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::get_tariff(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -15268,21 +15024,15 @@ pub mod query_server {
                 "/gongji.v1.Query/GetCalendar" => {
                     #[allow(non_camel_case_types)]
                     struct GetCalendarSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetCalendarRequest>
-                    for GetCalendarSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetCalendarRequest> for GetCalendarSvc<T> {
                         type Response = super::GetCalendarResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::GetCalendarRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::get_calendar(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::get_calendar(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -15311,21 +15061,12 @@ pub mod query_server {
                 "/gongji.v1.Query/GetOffer" => {
                     #[allow(non_camel_case_types)]
                     struct GetOfferSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetOfferRequest>
-                    for GetOfferSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetOfferRequest> for GetOfferSvc<T> {
                         type Response = super::GetOfferResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetOfferRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::GetOfferRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::get_offer(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::get_offer(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -15354,23 +15095,15 @@ pub mod query_server {
                 "/gongji.v1.Query/GetApplication" => {
                     #[allow(non_camel_case_types)]
                     struct GetApplicationSvc<T: Query>(pub Arc<T>);
-                    impl<
-                        T: Query,
-                    > tonic::server::UnaryService<super::GetApplicationRequest>
-                    for GetApplicationSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetApplicationRequest> for GetApplicationSvc<T> {
                         type Response = super::GetApplicationResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::GetApplicationRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::get_application(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::get_application(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -15399,21 +15132,12 @@ pub mod query_server {
                 "/gongji.v1.Query/GetHold" => {
                     #[allow(non_camel_case_types)]
                     struct GetHoldSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetHoldRequest>
-                    for GetHoldSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetHoldRequest> for GetHoldSvc<T> {
                         type Response = super::GetHoldResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetHoldRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::GetHoldRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::get_hold(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::get_hold(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -15442,21 +15166,12 @@ pub mod query_server {
                 "/gongji.v1.Query/GetRefund" => {
                     #[allow(non_camel_case_types)]
                     struct GetRefundSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetRefundRequest>
-                    for GetRefundSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetRefundRequest> for GetRefundSvc<T> {
                         type Response = super::GetRefundResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetRefundRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::GetRefundRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::get_refund(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::get_refund(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -15485,21 +15200,12 @@ pub mod query_server {
                 "/gongji.v1.Query/GetCase" => {
                     #[allow(non_camel_case_types)]
                     struct GetCaseSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetCaseRequest>
-                    for GetCaseSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetCaseRequest> for GetCaseSvc<T> {
                         type Response = super::GetCaseResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetCaseRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::GetCaseRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::get_case(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::get_case(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -15528,21 +15234,12 @@ pub mod query_server {
                 "/gongji.v1.Query/GetPeriod" => {
                     #[allow(non_camel_case_types)]
                     struct GetPeriodSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetPeriodRequest>
-                    for GetPeriodSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetPeriodRequest> for GetPeriodSvc<T> {
                         type Response = super::GetPeriodResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetPeriodRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::GetPeriodRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::get_period(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::get_period(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -15571,23 +15268,15 @@ pub mod query_server {
                 "/gongji.v1.Query/ListClearing" => {
                     #[allow(non_camel_case_types)]
                     struct ListClearingSvc<T: Query>(pub Arc<T>);
-                    impl<
-                        T: Query,
-                    > tonic::server::UnaryService<super::ListClearingRequest>
-                    for ListClearingSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::ListClearingRequest> for ListClearingSvc<T> {
                         type Response = super::ListClearingResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ListClearingRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::list_clearing(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::list_clearing(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -15616,23 +15305,18 @@ pub mod query_server {
                 "/gongji.v1.Query/ListProvinceClearing" => {
                     #[allow(non_camel_case_types)]
                     struct ListProvinceClearingSvc<T: Query>(pub Arc<T>);
-                    impl<
-                        T: Query,
-                    > tonic::server::UnaryService<super::ListProvinceClearingRequest>
-                    for ListProvinceClearingSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::ListProvinceClearingRequest>
+                        for ListProvinceClearingSvc<T>
+                    {
                         type Response = super::ListProvinceClearingResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ListProvinceClearingRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::list_province_clearing(&inner, request).await
-                            };
+                            let fut =
+                                async move { <T as Query>::list_province_clearing(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -15661,23 +15345,15 @@ pub mod query_server {
                 "/gongji.v1.Query/ListPositions" => {
                     #[allow(non_camel_case_types)]
                     struct ListPositionsSvc<T: Query>(pub Arc<T>);
-                    impl<
-                        T: Query,
-                    > tonic::server::UnaryService<super::ListPositionsRequest>
-                    for ListPositionsSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::ListPositionsRequest> for ListPositionsSvc<T> {
                         type Response = super::ListPositionsResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ListPositionsRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::list_positions(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::list_positions(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -15706,21 +15382,12 @@ pub mod query_server {
                 "/gongji.v1.Query/GetFund" => {
                     #[allow(non_camel_case_types)]
                     struct GetFundSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetFundRequest>
-                    for GetFundSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetFundRequest> for GetFundSvc<T> {
                         type Response = super::GetFundResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetFundRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::GetFundRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::get_fund(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::get_fund(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -15749,23 +15416,15 @@ pub mod query_server {
                 "/gongji.v1.Query/GetStatistics" => {
                     #[allow(non_camel_case_types)]
                     struct GetStatisticsSvc<T: Query>(pub Arc<T>);
-                    impl<
-                        T: Query,
-                    > tonic::server::UnaryService<super::GetStatisticsRequest>
-                    for GetStatisticsSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetStatisticsRequest> for GetStatisticsSvc<T> {
                         type Response = super::GetStatisticsResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::GetStatisticsRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::get_statistics(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::get_statistics(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -15794,24 +15453,13 @@ pub mod query_server {
                 "/gongji.v1.Query/Reconcile" => {
                     #[allow(non_camel_case_types)]
                     struct ReconcileSvc<T: Query>(pub Arc<T>);
-                    impl<
-                        T: Query,
-                    > tonic::server::ServerStreamingService<super::ReconcileRequest>
-                    for ReconcileSvc<T> {
+                    impl<T: Query> tonic::server::ServerStreamingService<super::ReconcileRequest> for ReconcileSvc<T> {
                         type Response = super::ReconcileResponse;
                         type ResponseStream = BoxStream<super::ReconcileResponse>;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::ResponseStream>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::ReconcileRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::ResponseStream>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::ReconcileRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::reconcile(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::reconcile(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -15840,21 +15488,15 @@ pub mod query_server {
                 "/gongji.v1.Query/GetDecision" => {
                     #[allow(non_camel_case_types)]
                     struct GetDecisionSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetDecisionRequest>
-                    for GetDecisionSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetDecisionRequest> for GetDecisionSvc<T> {
                         type Response = super::GetDecisionResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::GetDecisionRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::get_decision(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::get_decision(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -15883,23 +15525,15 @@ pub mod query_server {
                 "/gongji.v1.Query/ListDecisions" => {
                     #[allow(non_camel_case_types)]
                     struct ListDecisionsSvc<T: Query>(pub Arc<T>);
-                    impl<
-                        T: Query,
-                    > tonic::server::UnaryService<super::ListDecisionsRequest>
-                    for ListDecisionsSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::ListDecisionsRequest> for ListDecisionsSvc<T> {
                         type Response = super::ListDecisionsResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ListDecisionsRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::list_decisions(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::list_decisions(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -15928,21 +15562,15 @@ pub mod query_server {
                 "/gongji.v1.Query/GetActivity" => {
                     #[allow(non_camel_case_types)]
                     struct GetActivitySvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetActivityRequest>
-                    for GetActivitySvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetActivityRequest> for GetActivitySvc<T> {
                         type Response = super::GetActivityResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::GetActivityRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::get_activity(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::get_activity(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -15971,21 +15599,12 @@ pub mod query_server {
                 "/gongji.v1.Query/Forecast" => {
                     #[allow(non_camel_case_types)]
                     struct ForecastSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::ForecastRequest>
-                    for ForecastSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::ForecastRequest> for ForecastSvc<T> {
                         type Response = super::ForecastResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::ForecastRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::ForecastRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::forecast(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::forecast(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -16014,23 +15633,15 @@ pub mod query_server {
                 "/gongji.v1.Query/FindEnrolled" => {
                     #[allow(non_camel_case_types)]
                     struct FindEnrolledSvc<T: Query>(pub Arc<T>);
-                    impl<
-                        T: Query,
-                    > tonic::server::UnaryService<super::FindEnrolledRequest>
-                    for FindEnrolledSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::FindEnrolledRequest> for FindEnrolledSvc<T> {
                         type Response = super::FindEnrolledResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::FindEnrolledRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::find_enrolled(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::find_enrolled(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -16059,21 +15670,15 @@ pub mod query_server {
                 "/gongji.v1.Query/CheckDonors" => {
                     #[allow(non_camel_case_types)]
                     struct CheckDonorsSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::CheckDonorsRequest>
-                    for CheckDonorsSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::CheckDonorsRequest> for CheckDonorsSvc<T> {
                         type Response = super::CheckDonorsResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::CheckDonorsRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::check_donors(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::check_donors(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -16102,21 +15707,12 @@ pub mod query_server {
                 "/gongji.v1.Query/ListAid" => {
                     #[allow(non_camel_case_types)]
                     struct ListAidSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::ListAidRequest>
-                    for ListAidSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::ListAidRequest> for ListAidSvc<T> {
                         type Response = super::ListAidResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::ListAidRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::ListAidRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::list_aid(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::list_aid(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -16145,23 +15741,15 @@ pub mod query_server {
                 "/gongji.v1.Query/GetPersonKeys" => {
                     #[allow(non_camel_case_types)]
                     struct GetPersonKeysSvc<T: Query>(pub Arc<T>);
-                    impl<
-                        T: Query,
-                    > tonic::server::UnaryService<super::GetPersonKeysRequest>
-                    for GetPersonKeysSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetPersonKeysRequest> for GetPersonKeysSvc<T> {
                         type Response = super::GetPersonKeysResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::GetPersonKeysRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::get_person_keys(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::get_person_keys(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -16190,21 +15778,15 @@ pub mod query_server {
                 "/gongji.v1.Query/GetRestore" => {
                     #[allow(non_camel_case_types)]
                     struct GetRestoreSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetRestoreRequest>
-                    for GetRestoreSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetRestoreRequest> for GetRestoreSvc<T> {
                         type Response = super::GetRestoreResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::GetRestoreRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Query>::get_restore(&inner, request).await
-                            };
+                            let fut = async move { <T as Query>::get_restore(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -16230,25 +15812,13 @@ pub mod query_server {
                     };
                     Box::pin(fut)
                 }
-                _ => {
-                    Box::pin(async move {
-                        let mut response = http::Response::new(
-                            tonic::body::Body::default(),
-                        );
-                        let headers = response.headers_mut();
-                        headers
-                            .insert(
-                                tonic::Status::GRPC_STATUS,
-                                (tonic::Code::Unimplemented as i32).into(),
-                            );
-                        headers
-                            .insert(
-                                http::header::CONTENT_TYPE,
-                                tonic::metadata::GRPC_CONTENT_TYPE,
-                            );
-                        Ok(response)
-                    })
-                }
+                _ => Box::pin(async move {
+                    let mut response = http::Response::new(tonic::body::Body::default());
+                    let headers = response.headers_mut();
+                    headers.insert(tonic::Status::GRPC_STATUS, (tonic::Code::Unimplemented as i32).into());
+                    headers.insert(http::header::CONTENT_TYPE, tonic::metadata::GRPC_CONTENT_TYPE);
+                    Ok(response)
+                }),
             }
         }
     }
@@ -16981,10 +16551,10 @@ pub mod ledger_client {
         missing_docs,
         clippy::wildcard_imports,
         clippy::let_unit_value,
-        clippy::double_must_use,
+        clippy::double_must_use
     )]
-    use tonic::codegen::*;
     use tonic::codegen::http::Uri;
+    use tonic::codegen::*;
     /// Submits transactions and returns their results. Any node accepts them and forwards them to the
     /// leader.
     ///
@@ -17031,22 +16601,18 @@ pub mod ledger_client {
             let inner = tonic::client::Grpc::with_origin(inner, origin);
             Self { inner }
         }
-        pub fn with_interceptor<F>(
-            inner: T,
-            interceptor: F,
-        ) -> LedgerClient<InterceptedService<T, F>>
+        pub fn with_interceptor<F>(inner: T, interceptor: F) -> LedgerClient<InterceptedService<T, F>>
         where
             F: tonic::service::Interceptor,
             T::ResponseBody: Default,
             T: tonic::codegen::Service<
-                http::Request<tonic::body::Body>,
-                Response = http::Response<
-                    <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
+                    http::Request<tonic::body::Body>,
+                    Response = http::Response<
+                        <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
+                    >,
                 >,
-            >,
-            <T as tonic::codegen::Service<
-                http::Request<tonic::body::Body>,
-            >>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
+            <T as tonic::codegen::Service<http::Request<tonic::body::Body>>>::Error:
+                Into<StdError> + std::marker::Send + std::marker::Sync,
         {
             LedgerClient::new(InterceptedService::new(inner, interceptor))
         }
@@ -17089,11 +16655,7 @@ pub mod ledger_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Ledger/Submit");
             let mut req = request.into_request();
@@ -17105,25 +16667,15 @@ pub mod ledger_client {
         pub async fn submit_batch(
             &mut self,
             request: impl tonic::IntoRequest<super::SubmitBatchRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::SubmitBatchResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::SubmitBatchResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Ledger/SubmitBatch",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Ledger/SubmitBatch");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Ledger", "SubmitBatch"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Ledger", "SubmitBatch"));
             self.inner.unary(req, path, codec).await
         }
         /// Decides batches on a stream, without waiting for the answer to one before sending the next.
@@ -17131,9 +16683,7 @@ pub mod ledger_client {
         /// outcomes of unanswered batches are unknown: send them again with the same ids.
         pub async fn submit_stream(
             &mut self,
-            request: impl tonic::IntoStreamingRequest<
-                Message = super::SubmitStreamRequest,
-            >,
+            request: impl tonic::IntoStreamingRequest<Message = super::SubmitStreamRequest>,
         ) -> std::result::Result<
             tonic::Response<tonic::codec::Streaming<super::SubmitStreamResponse>>,
             tonic::Status,
@@ -17141,18 +16691,11 @@ pub mod ledger_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Ledger/SubmitStream",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Ledger/SubmitStream");
             let mut req = request.into_streaming_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Ledger", "SubmitStream"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Ledger", "SubmitStream"));
             self.inner.streaming(req, path, codec).await
         }
         /// Returns the remembered result of a request id. Results are remembered for as long as the policy
@@ -17161,25 +16704,15 @@ pub mod ledger_client {
         pub async fn get_receipt(
             &mut self,
             request: impl tonic::IntoRequest<super::GetReceiptRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetReceiptResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetReceiptResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Ledger/GetReceipt",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Ledger/GetReceipt");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Ledger", "GetReceipt"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Ledger", "GetReceipt"));
             self.inner.unary(req, path, codec).await
         }
         /// Sends the decisions about the transactions of the client's own callers from an index on, in the
@@ -17203,18 +16736,12 @@ pub mod ledger_client {
         pub async fn watch(
             &mut self,
             request: impl tonic::IntoRequest<super::WatchRequest>,
-        ) -> std::result::Result<
-            tonic::Response<tonic::codec::Streaming<super::WatchResponse>>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<tonic::codec::Streaming<super::WatchResponse>>, tonic::Status>
+        {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Ledger/Watch");
             let mut req = request.into_request();
@@ -17233,18 +16760,12 @@ pub mod ledger_client {
         pub async fn feed(
             &mut self,
             request: impl tonic::IntoRequest<super::FeedRequest>,
-        ) -> std::result::Result<
-            tonic::Response<tonic::codec::Streaming<super::FeedResponse>>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<tonic::codec::Streaming<super::FeedResponse>>, tonic::Status>
+        {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Ledger/Feed");
             let mut req = request.into_request();
@@ -17264,11 +16785,7 @@ pub mod ledger_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Ledger/Prove");
             let mut req = request.into_request();
@@ -17280,18 +16797,11 @@ pub mod ledger_client {
         pub async fn get_head(
             &mut self,
             request: impl tonic::IntoRequest<super::GetHeadRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetHeadResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetHeadResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Ledger/GetHead");
             let mut req = request.into_request();
@@ -17308,7 +16818,7 @@ pub mod ledger_server {
         missing_docs,
         clippy::wildcard_imports,
         clippy::let_unit_value,
-        clippy::double_must_use,
+        clippy::double_must_use
     )]
     use tonic::codegen::*;
     /// Generated trait containing gRPC methods that should be implemented for use with LedgerServer.
@@ -17324,15 +16834,11 @@ pub mod ledger_server {
         async fn submit_batch(
             &self,
             request: tonic::Request<super::SubmitBatchRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::SubmitBatchResponse>,
-            tonic::Status,
-        >;
+        ) -> std::result::Result<tonic::Response<super::SubmitBatchResponse>, tonic::Status>;
         /// Server streaming response type for the SubmitStream method.
         type SubmitStreamStream: tonic::codegen::tokio_stream::Stream<
                 Item = std::result::Result<super::SubmitStreamResponse, tonic::Status>,
-            >
-            + std::marker::Send
+            > + std::marker::Send
             + 'static;
         /// Decides batches on a stream, without waiting for the answer to one before sending the next.
         /// Answers may come out of order, and are matched by `sequence`. If the stream breaks, the
@@ -17340,25 +16846,18 @@ pub mod ledger_server {
         async fn submit_stream(
             &self,
             request: tonic::Request<tonic::Streaming<super::SubmitStreamRequest>>,
-        ) -> std::result::Result<
-            tonic::Response<Self::SubmitStreamStream>,
-            tonic::Status,
-        >;
+        ) -> std::result::Result<tonic::Response<Self::SubmitStreamStream>, tonic::Status>;
         /// Returns the remembered result of a request id. Results are remembered for as long as the policy
         /// says, usually one day. Later, a payment can be found by its `reference` in the reconciliation
         /// of the day.
         async fn get_receipt(
             &self,
             request: tonic::Request<super::GetReceiptRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetReceiptResponse>,
-            tonic::Status,
-        >;
+        ) -> std::result::Result<tonic::Response<super::GetReceiptResponse>, tonic::Status>;
         /// Server streaming response type for the Watch method.
         type WatchStream: tonic::codegen::tokio_stream::Stream<
                 Item = std::result::Result<super::WatchResponse, tonic::Status>,
-            >
-            + std::marker::Send
+            > + std::marker::Send
             + 'static;
         /// Sends the decisions about the transactions of the client's own callers from an index on, in the
         /// order of the log, without gaps or repetitions. The national agency and auditors get all decisions, and with
@@ -17385,8 +16884,7 @@ pub mod ledger_server {
         /// Server streaming response type for the Feed method.
         type FeedStream: tonic::codegen::tokio_stream::Stream<
                 Item = std::result::Result<super::FeedResponse, tonic::Status>,
-            >
-            + std::marker::Send
+            > + std::marker::Send
             + 'static;
         /// Sends every event that concerns the client from an index on, whoever caused it, in the order of
         /// the log, without gaps or repetitions. Each event comes with its parties and its postings.
@@ -17455,10 +16953,7 @@ pub mod ledger_server {
                 max_encoding_message_size: None,
             }
         }
-        pub fn with_interceptor<F>(
-            inner: T,
-            interceptor: F,
-        ) -> InterceptedService<Self, F>
+        pub fn with_interceptor<F>(inner: T, interceptor: F) -> InterceptedService<Self, F>
         where
             F: tonic::service::Interceptor,
         {
@@ -17502,10 +16997,7 @@ pub mod ledger_server {
         type Response = http::Response<tonic::body::Body>;
         type Error = std::convert::Infallible;
         type Future = BoxFuture<Self::Response, Self::Error>;
-        fn poll_ready(
-            &mut self,
-            _cx: &mut Context<'_>,
-        ) -> Poll<std::result::Result<(), Self::Error>> {
+        fn poll_ready(&mut self, _cx: &mut Context<'_>) -> Poll<std::result::Result<(), Self::Error>> {
             Poll::Ready(Ok(()))
         }
         fn call(&mut self, req: http::Request<B>) -> Self::Future {
@@ -17513,21 +17005,12 @@ pub mod ledger_server {
                 "/gongji.v1.Ledger/Submit" => {
                     #[allow(non_camel_case_types)]
                     struct SubmitSvc<T: Ledger>(pub Arc<T>);
-                    impl<T: Ledger> tonic::server::UnaryService<super::SubmitRequest>
-                    for SubmitSvc<T> {
+                    impl<T: Ledger> tonic::server::UnaryService<super::SubmitRequest> for SubmitSvc<T> {
                         type Response = super::SubmitResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::SubmitRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::SubmitRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Ledger>::submit(&inner, request).await
-                            };
+                            let fut = async move { <T as Ledger>::submit(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -17556,23 +17039,15 @@ pub mod ledger_server {
                 "/gongji.v1.Ledger/SubmitBatch" => {
                     #[allow(non_camel_case_types)]
                     struct SubmitBatchSvc<T: Ledger>(pub Arc<T>);
-                    impl<
-                        T: Ledger,
-                    > tonic::server::UnaryService<super::SubmitBatchRequest>
-                    for SubmitBatchSvc<T> {
+                    impl<T: Ledger> tonic::server::UnaryService<super::SubmitBatchRequest> for SubmitBatchSvc<T> {
                         type Response = super::SubmitBatchResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::SubmitBatchRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Ledger>::submit_batch(&inner, request).await
-                            };
+                            let fut = async move { <T as Ledger>::submit_batch(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -17601,26 +17076,16 @@ pub mod ledger_server {
                 "/gongji.v1.Ledger/SubmitStream" => {
                     #[allow(non_camel_case_types)]
                     struct SubmitStreamSvc<T: Ledger>(pub Arc<T>);
-                    impl<
-                        T: Ledger,
-                    > tonic::server::StreamingService<super::SubmitStreamRequest>
-                    for SubmitStreamSvc<T> {
+                    impl<T: Ledger> tonic::server::StreamingService<super::SubmitStreamRequest> for SubmitStreamSvc<T> {
                         type Response = super::SubmitStreamResponse;
                         type ResponseStream = T::SubmitStreamStream;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::ResponseStream>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::ResponseStream>, tonic::Status>;
                         fn call(
                             &mut self,
-                            request: tonic::Request<
-                                tonic::Streaming<super::SubmitStreamRequest>,
-                            >,
+                            request: tonic::Request<tonic::Streaming<super::SubmitStreamRequest>>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Ledger>::submit_stream(&inner, request).await
-                            };
+                            let fut = async move { <T as Ledger>::submit_stream(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -17649,21 +17114,15 @@ pub mod ledger_server {
                 "/gongji.v1.Ledger/GetReceipt" => {
                     #[allow(non_camel_case_types)]
                     struct GetReceiptSvc<T: Ledger>(pub Arc<T>);
-                    impl<T: Ledger> tonic::server::UnaryService<super::GetReceiptRequest>
-                    for GetReceiptSvc<T> {
+                    impl<T: Ledger> tonic::server::UnaryService<super::GetReceiptRequest> for GetReceiptSvc<T> {
                         type Response = super::GetReceiptResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::GetReceiptRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Ledger>::get_receipt(&inner, request).await
-                            };
+                            let fut = async move { <T as Ledger>::get_receipt(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -17692,24 +17151,13 @@ pub mod ledger_server {
                 "/gongji.v1.Ledger/Watch" => {
                     #[allow(non_camel_case_types)]
                     struct WatchSvc<T: Ledger>(pub Arc<T>);
-                    impl<
-                        T: Ledger,
-                    > tonic::server::ServerStreamingService<super::WatchRequest>
-                    for WatchSvc<T> {
+                    impl<T: Ledger> tonic::server::ServerStreamingService<super::WatchRequest> for WatchSvc<T> {
                         type Response = super::WatchResponse;
                         type ResponseStream = T::WatchStream;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::ResponseStream>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::WatchRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::ResponseStream>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::WatchRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Ledger>::watch(&inner, request).await
-                            };
+                            let fut = async move { <T as Ledger>::watch(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -17738,24 +17186,13 @@ pub mod ledger_server {
                 "/gongji.v1.Ledger/Feed" => {
                     #[allow(non_camel_case_types)]
                     struct FeedSvc<T: Ledger>(pub Arc<T>);
-                    impl<
-                        T: Ledger,
-                    > tonic::server::ServerStreamingService<super::FeedRequest>
-                    for FeedSvc<T> {
+                    impl<T: Ledger> tonic::server::ServerStreamingService<super::FeedRequest> for FeedSvc<T> {
                         type Response = super::FeedResponse;
                         type ResponseStream = T::FeedStream;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::ResponseStream>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::FeedRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::ResponseStream>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::FeedRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Ledger>::feed(&inner, request).await
-                            };
+                            let fut = async move { <T as Ledger>::feed(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -17784,21 +17221,12 @@ pub mod ledger_server {
                 "/gongji.v1.Ledger/Prove" => {
                     #[allow(non_camel_case_types)]
                     struct ProveSvc<T: Ledger>(pub Arc<T>);
-                    impl<T: Ledger> tonic::server::UnaryService<super::ProveRequest>
-                    for ProveSvc<T> {
+                    impl<T: Ledger> tonic::server::UnaryService<super::ProveRequest> for ProveSvc<T> {
                         type Response = super::ProveResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::ProveRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::ProveRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Ledger>::prove(&inner, request).await
-                            };
+                            let fut = async move { <T as Ledger>::prove(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -17827,21 +17255,12 @@ pub mod ledger_server {
                 "/gongji.v1.Ledger/GetHead" => {
                     #[allow(non_camel_case_types)]
                     struct GetHeadSvc<T: Ledger>(pub Arc<T>);
-                    impl<T: Ledger> tonic::server::UnaryService<super::GetHeadRequest>
-                    for GetHeadSvc<T> {
+                    impl<T: Ledger> tonic::server::UnaryService<super::GetHeadRequest> for GetHeadSvc<T> {
                         type Response = super::GetHeadResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetHeadRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::GetHeadRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Ledger>::get_head(&inner, request).await
-                            };
+                            let fut = async move { <T as Ledger>::get_head(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -17867,25 +17286,13 @@ pub mod ledger_server {
                     };
                     Box::pin(fut)
                 }
-                _ => {
-                    Box::pin(async move {
-                        let mut response = http::Response::new(
-                            tonic::body::Body::default(),
-                        );
-                        let headers = response.headers_mut();
-                        headers
-                            .insert(
-                                tonic::Status::GRPC_STATUS,
-                                (tonic::Code::Unimplemented as i32).into(),
-                            );
-                        headers
-                            .insert(
-                                http::header::CONTENT_TYPE,
-                                tonic::metadata::GRPC_CONTENT_TYPE,
-                            );
-                        Ok(response)
-                    })
-                }
+                _ => Box::pin(async move {
+                    let mut response = http::Response::new(tonic::body::Body::default());
+                    let headers = response.headers_mut();
+                    headers.insert(tonic::Status::GRPC_STATUS, (tonic::Code::Unimplemented as i32).into());
+                    headers.insert(http::header::CONTENT_TYPE, tonic::metadata::GRPC_CONTENT_TYPE);
+                    Ok(response)
+                }),
             }
         }
     }
@@ -19237,10 +18644,10 @@ pub mod cluster_client {
         missing_docs,
         clippy::wildcard_imports,
         clippy::let_unit_value,
-        clippy::double_must_use,
+        clippy::double_must_use
     )]
-    use tonic::codegen::*;
     use tonic::codegen::http::Uri;
+    use tonic::codegen::*;
     /// Forms the cluster, changes its members, and shows its status.
     #[derive(Debug, Clone)]
     pub struct ClusterClient<T> {
@@ -19272,22 +18679,18 @@ pub mod cluster_client {
             let inner = tonic::client::Grpc::with_origin(inner, origin);
             Self { inner }
         }
-        pub fn with_interceptor<F>(
-            inner: T,
-            interceptor: F,
-        ) -> ClusterClient<InterceptedService<T, F>>
+        pub fn with_interceptor<F>(inner: T, interceptor: F) -> ClusterClient<InterceptedService<T, F>>
         where
             F: tonic::service::Interceptor,
             T::ResponseBody: Default,
             T: tonic::codegen::Service<
-                http::Request<tonic::body::Body>,
-                Response = http::Response<
-                    <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
+                    http::Request<tonic::body::Body>,
+                    Response = http::Response<
+                        <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
+                    >,
                 >,
-            >,
-            <T as tonic::codegen::Service<
-                http::Request<tonic::body::Body>,
-            >>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
+            <T as tonic::codegen::Service<http::Request<tonic::body::Body>>>::Error:
+                Into<StdError> + std::marker::Send + std::marker::Sync,
         {
             ClusterClient::new(InterceptedService::new(inner, interceptor))
         }
@@ -19330,11 +18733,7 @@ pub mod cluster_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/Init");
             let mut req = request.into_request();
@@ -19349,11 +18748,7 @@ pub mod cluster_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/Status");
             let mut req = request.into_request();
@@ -19365,25 +18760,15 @@ pub mod cluster_client {
         pub async fn add_learner(
             &mut self,
             request: impl tonic::IntoRequest<super::AddLearnerRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::AddLearnerResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::AddLearnerResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Cluster/AddLearner",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/AddLearner");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Cluster", "AddLearner"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Cluster", "AddLearner"));
             self.inner.unary(req, path, codec).await
         }
         /// Changes the addresses of a member. It must already answer there, with the data directory in the
@@ -19395,11 +18780,7 @@ pub mod cluster_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/Move");
             let mut req = request.into_request();
@@ -19410,22 +18791,13 @@ pub mod cluster_client {
         pub async fn promote(
             &mut self,
             request: impl tonic::IntoRequest<super::PromoteRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::PromoteResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::PromoteResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Cluster/Promote",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/Promote");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Cluster", "Promote"));
             self.inner.unary(req, path, codec).await
@@ -19439,11 +18811,7 @@ pub mod cluster_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/Demote");
             let mut req = request.into_request();
@@ -19458,11 +18826,7 @@ pub mod cluster_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/Remove");
             let mut req = request.into_request();
@@ -19473,25 +18837,15 @@ pub mod cluster_client {
         pub async fn hand_over(
             &mut self,
             request: impl tonic::IntoRequest<super::HandOverRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::HandOverResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::HandOverResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Cluster/HandOver",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/HandOver");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Cluster", "HandOver"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Cluster", "HandOver"));
             self.inner.unary(req, path, codec).await
         }
         /// Turns the autopilot on or off, for the whole cluster. Turning it on fails with MEMBER_TOO_OLD
@@ -19499,50 +18853,30 @@ pub mod cluster_client {
         pub async fn set_autopilot(
             &mut self,
             request: impl tonic::IntoRequest<super::SetAutopilotRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::SetAutopilotResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::SetAutopilotResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Cluster/SetAutopilot",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/SetAutopilot");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Cluster", "SetAutopilot"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Cluster", "SetAutopilot"));
             self.inner.unary(req, path, codec).await
         }
         /// Writes a snapshot on the node that is asked.
         pub async fn snapshot(
             &mut self,
             request: impl tonic::IntoRequest<super::SnapshotRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::SnapshotResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::SnapshotResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Cluster/Snapshot",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/Snapshot");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Cluster", "Snapshot"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Cluster", "Snapshot"));
             self.inner.unary(req, path, codec).await
         }
         /// Checks all sums and the digest of the node's state.
@@ -19552,18 +18886,12 @@ pub mod cluster_client {
         pub async fn audit(
             &mut self,
             request: impl tonic::IntoRequest<super::AuditRequest>,
-        ) -> std::result::Result<
-            tonic::Response<tonic::codec::Streaming<super::AuditResponse>>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<tonic::codec::Streaming<super::AuditResponse>>, tonic::Status>
+        {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/Audit");
             let mut req = request.into_request();
@@ -19576,18 +18904,12 @@ pub mod cluster_client {
         pub async fn backup(
             &mut self,
             request: impl tonic::IntoRequest<super::BackupRequest>,
-        ) -> std::result::Result<
-            tonic::Response<tonic::codec::Streaming<super::BackupResponse>>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<tonic::codec::Streaming<super::BackupResponse>>, tonic::Status>
+        {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/Backup");
             let mut req = request.into_request();
@@ -19606,43 +18928,26 @@ pub mod cluster_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Cluster/BackupChanges",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/BackupChanges");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Cluster", "BackupChanges"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Cluster", "BackupChanges"));
             self.inner.server_streaming(req, path, codec).await
         }
         /// Reports that a backup is stored and verified. Only then does the cluster count it.
         pub async fn confirm_backup(
             &mut self,
             request: impl tonic::IntoRequest<super::ConfirmBackupRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ConfirmBackupResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::ConfirmBackupResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Cluster/ConfirmBackup",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/ConfirmBackup");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Cluster", "ConfirmBackup"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Cluster", "ConfirmBackup"));
             self.inner.unary(req, path, codec).await
         }
         /// Reports that the caller's folder of backups restores up to now. After the first report, the nodes
@@ -19650,25 +18955,15 @@ pub mod cluster_client {
         pub async fn confirm_archive(
             &mut self,
             request: impl tonic::IntoRequest<super::ConfirmArchiveRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ConfirmArchiveResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::ConfirmArchiveResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Cluster/ConfirmArchive",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/ConfirmArchive");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Cluster", "ConfirmArchive"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Cluster", "ConfirmArchive"));
             self.inner.unary(req, path, codec).await
         }
         /// Sends log entries for archives. They bring a restored backup forward to any later index. Fails
@@ -19683,15 +18978,9 @@ pub mod cluster_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Cluster/ReadLog",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/ReadLog");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Cluster", "ReadLog"));
             self.inner.server_streaming(req, path, codec).await
@@ -19700,25 +18989,15 @@ pub mod cluster_client {
         pub async fn diagnose(
             &mut self,
             request: impl tonic::IntoRequest<super::DiagnoseRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::DiagnoseResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::DiagnoseResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Cluster/Diagnose",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/Diagnose");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Cluster", "Diagnose"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Cluster", "Diagnose"));
             self.inner.unary(req, path, codec).await
         }
         /// Creates a link to the node's console. The browser that opens it may see what the caller's
@@ -19726,50 +19005,30 @@ pub mod cluster_client {
         pub async fn open_console(
             &mut self,
             request: impl tonic::IntoRequest<super::OpenConsoleRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::OpenConsoleResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::OpenConsoleResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Cluster/OpenConsole",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/OpenConsole");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Cluster", "OpenConsole"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Cluster", "OpenConsole"));
             self.inner.unary(req, path, codec).await
         }
         /// Describes the node and its program. This works before a cluster is formed, too.
         pub async fn server_info(
             &mut self,
             request: impl tonic::IntoRequest<super::ServerInfoRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ServerInfoResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::ServerInfoResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Cluster/ServerInfo",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/ServerInfo");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Cluster", "ServerInfo"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Cluster", "ServerInfo"));
             self.inner.unary(req, path, codec).await
         }
     }
@@ -19782,7 +19041,7 @@ pub mod cluster_server {
         missing_docs,
         clippy::wildcard_imports,
         clippy::let_unit_value,
-        clippy::double_must_use,
+        clippy::double_must_use
     )]
     use tonic::codegen::*;
     /// Generated trait containing gRPC methods that should be implemented for use with ClusterServer.
@@ -19803,10 +19062,7 @@ pub mod cluster_server {
         async fn add_learner(
             &self,
             request: tonic::Request<super::AddLearnerRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::AddLearnerResponse>,
-            tonic::Status,
-        >;
+        ) -> std::result::Result<tonic::Response<super::AddLearnerResponse>, tonic::Status>;
         /// Changes the addresses of a member. It must already answer there, with the data directory in the
         /// membership.
         async fn r#move(
@@ -19833,32 +19089,22 @@ pub mod cluster_server {
         async fn hand_over(
             &self,
             request: tonic::Request<super::HandOverRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::HandOverResponse>,
-            tonic::Status,
-        >;
+        ) -> std::result::Result<tonic::Response<super::HandOverResponse>, tonic::Status>;
         /// Turns the autopilot on or off, for the whole cluster. Turning it on fails with MEMBER_TOO_OLD
         /// until rule level 6 is in force.
         async fn set_autopilot(
             &self,
             request: tonic::Request<super::SetAutopilotRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::SetAutopilotResponse>,
-            tonic::Status,
-        >;
+        ) -> std::result::Result<tonic::Response<super::SetAutopilotResponse>, tonic::Status>;
         /// Writes a snapshot on the node that is asked.
         async fn snapshot(
             &self,
             request: tonic::Request<super::SnapshotRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::SnapshotResponse>,
-            tonic::Status,
-        >;
+        ) -> std::result::Result<tonic::Response<super::SnapshotResponse>, tonic::Status>;
         /// Server streaming response type for the Audit method.
         type AuditStream: tonic::codegen::tokio_stream::Stream<
                 Item = std::result::Result<super::AuditResponse, tonic::Status>,
-            >
-            + std::marker::Send
+            > + std::marker::Send
             + 'static;
         /// Checks all sums and the digest of the node's state.
         ///
@@ -19871,8 +19117,7 @@ pub mod cluster_server {
         /// Server streaming response type for the Backup method.
         type BackupStream: tonic::codegen::tokio_stream::Stream<
                 Item = std::result::Result<super::BackupResponse, tonic::Status>,
-            >
-            + std::marker::Send
+            > + std::marker::Send
             + 'static;
         /// Sends a backup of the whole ledger as one file with checksums. The node writes a snapshot for
         /// it if it has no current one. Fails with OVERLOADED if other backups are running, or if there is
@@ -19884,40 +19129,29 @@ pub mod cluster_server {
         /// Server streaming response type for the BackupChanges method.
         type BackupChangesStream: tonic::codegen::tokio_stream::Stream<
                 Item = std::result::Result<super::BackupChangesResponse, tonic::Status>,
-            >
-            + std::marker::Send
+            > + std::marker::Send
             + 'static;
         /// Like Backup, but the file has only what has changed since an earlier backup. A node that has not
         /// reached that one sends a full backup.
         async fn backup_changes(
             &self,
             request: tonic::Request<super::BackupChangesRequest>,
-        ) -> std::result::Result<
-            tonic::Response<Self::BackupChangesStream>,
-            tonic::Status,
-        >;
+        ) -> std::result::Result<tonic::Response<Self::BackupChangesStream>, tonic::Status>;
         /// Reports that a backup is stored and verified. Only then does the cluster count it.
         async fn confirm_backup(
             &self,
             request: tonic::Request<super::ConfirmBackupRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ConfirmBackupResponse>,
-            tonic::Status,
-        >;
+        ) -> std::result::Result<tonic::Response<super::ConfirmBackupResponse>, tonic::Status>;
         /// Reports that the caller's folder of backups restores up to now. After the first report, the nodes
         /// warn if there is none for ten minutes. The reports of a province count only on its own nodes.
         async fn confirm_archive(
             &self,
             request: tonic::Request<super::ConfirmArchiveRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ConfirmArchiveResponse>,
-            tonic::Status,
-        >;
+        ) -> std::result::Result<tonic::Response<super::ConfirmArchiveResponse>, tonic::Status>;
         /// Server streaming response type for the ReadLog method.
         type ReadLogStream: tonic::codegen::tokio_stream::Stream<
                 Item = std::result::Result<super::ReadLogResponse, tonic::Status>,
-            >
-            + std::marker::Send
+            > + std::marker::Send
             + 'static;
         /// Sends log entries for archives. They bring a restored backup forward to any later index. Fails
         /// with INDEX_COMPACTED if the node no longer keeps all of them.
@@ -19929,27 +19163,18 @@ pub mod cluster_server {
         async fn diagnose(
             &self,
             request: tonic::Request<super::DiagnoseRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::DiagnoseResponse>,
-            tonic::Status,
-        >;
+        ) -> std::result::Result<tonic::Response<super::DiagnoseResponse>, tonic::Status>;
         /// Creates a link to the node's console. The browser that opens it may see what the caller's
         /// certificate allows, for at most eight hours.
         async fn open_console(
             &self,
             request: tonic::Request<super::OpenConsoleRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::OpenConsoleResponse>,
-            tonic::Status,
-        >;
+        ) -> std::result::Result<tonic::Response<super::OpenConsoleResponse>, tonic::Status>;
         /// Describes the node and its program. This works before a cluster is formed, too.
         async fn server_info(
             &self,
             request: tonic::Request<super::ServerInfoRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ServerInfoResponse>,
-            tonic::Status,
-        >;
+        ) -> std::result::Result<tonic::Response<super::ServerInfoResponse>, tonic::Status>;
     }
     /// Forms the cluster, changes its members, and shows its status.
     #[derive(Debug)]
@@ -19973,10 +19198,7 @@ pub mod cluster_server {
                 max_encoding_message_size: None,
             }
         }
-        pub fn with_interceptor<F>(
-            inner: T,
-            interceptor: F,
-        ) -> InterceptedService<Self, F>
+        pub fn with_interceptor<F>(inner: T, interceptor: F) -> InterceptedService<Self, F>
         where
             F: tonic::service::Interceptor,
         {
@@ -20020,10 +19242,7 @@ pub mod cluster_server {
         type Response = http::Response<tonic::body::Body>;
         type Error = std::convert::Infallible;
         type Future = BoxFuture<Self::Response, Self::Error>;
-        fn poll_ready(
-            &mut self,
-            _cx: &mut Context<'_>,
-        ) -> Poll<std::result::Result<(), Self::Error>> {
+        fn poll_ready(&mut self, _cx: &mut Context<'_>) -> Poll<std::result::Result<(), Self::Error>> {
             Poll::Ready(Ok(()))
         }
         fn call(&mut self, req: http::Request<B>) -> Self::Future {
@@ -20031,21 +19250,12 @@ pub mod cluster_server {
                 "/gongji.v1.Cluster/Init" => {
                     #[allow(non_camel_case_types)]
                     struct InitSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::InitRequest>
-                    for InitSvc<T> {
+                    impl<T: Cluster> tonic::server::UnaryService<super::InitRequest> for InitSvc<T> {
                         type Response = super::InitResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::InitRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::InitRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Cluster>::init(&inner, request).await
-                            };
+                            let fut = async move { <T as Cluster>::init(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -20074,21 +19284,12 @@ pub mod cluster_server {
                 "/gongji.v1.Cluster/Status" => {
                     #[allow(non_camel_case_types)]
                     struct StatusSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::StatusRequest>
-                    for StatusSvc<T> {
+                    impl<T: Cluster> tonic::server::UnaryService<super::StatusRequest> for StatusSvc<T> {
                         type Response = super::StatusResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::StatusRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::StatusRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Cluster>::status(&inner, request).await
-                            };
+                            let fut = async move { <T as Cluster>::status(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -20117,23 +19318,15 @@ pub mod cluster_server {
                 "/gongji.v1.Cluster/AddLearner" => {
                     #[allow(non_camel_case_types)]
                     struct AddLearnerSvc<T: Cluster>(pub Arc<T>);
-                    impl<
-                        T: Cluster,
-                    > tonic::server::UnaryService<super::AddLearnerRequest>
-                    for AddLearnerSvc<T> {
+                    impl<T: Cluster> tonic::server::UnaryService<super::AddLearnerRequest> for AddLearnerSvc<T> {
                         type Response = super::AddLearnerResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::AddLearnerRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Cluster>::add_learner(&inner, request).await
-                            };
+                            let fut = async move { <T as Cluster>::add_learner(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -20162,21 +19355,12 @@ pub mod cluster_server {
                 "/gongji.v1.Cluster/Move" => {
                     #[allow(non_camel_case_types)]
                     struct MoveSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::MoveRequest>
-                    for MoveSvc<T> {
+                    impl<T: Cluster> tonic::server::UnaryService<super::MoveRequest> for MoveSvc<T> {
                         type Response = super::MoveResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::MoveRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::MoveRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Cluster>::r#move(&inner, request).await
-                            };
+                            let fut = async move { <T as Cluster>::r#move(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -20205,21 +19389,12 @@ pub mod cluster_server {
                 "/gongji.v1.Cluster/Promote" => {
                     #[allow(non_camel_case_types)]
                     struct PromoteSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::PromoteRequest>
-                    for PromoteSvc<T> {
+                    impl<T: Cluster> tonic::server::UnaryService<super::PromoteRequest> for PromoteSvc<T> {
                         type Response = super::PromoteResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::PromoteRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::PromoteRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Cluster>::promote(&inner, request).await
-                            };
+                            let fut = async move { <T as Cluster>::promote(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -20248,21 +19423,12 @@ pub mod cluster_server {
                 "/gongji.v1.Cluster/Demote" => {
                     #[allow(non_camel_case_types)]
                     struct DemoteSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::DemoteRequest>
-                    for DemoteSvc<T> {
+                    impl<T: Cluster> tonic::server::UnaryService<super::DemoteRequest> for DemoteSvc<T> {
                         type Response = super::DemoteResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::DemoteRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::DemoteRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Cluster>::demote(&inner, request).await
-                            };
+                            let fut = async move { <T as Cluster>::demote(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -20291,21 +19457,12 @@ pub mod cluster_server {
                 "/gongji.v1.Cluster/Remove" => {
                     #[allow(non_camel_case_types)]
                     struct RemoveSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::RemoveRequest>
-                    for RemoveSvc<T> {
+                    impl<T: Cluster> tonic::server::UnaryService<super::RemoveRequest> for RemoveSvc<T> {
                         type Response = super::RemoveResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::RemoveRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::RemoveRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Cluster>::remove(&inner, request).await
-                            };
+                            let fut = async move { <T as Cluster>::remove(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -20334,21 +19491,12 @@ pub mod cluster_server {
                 "/gongji.v1.Cluster/HandOver" => {
                     #[allow(non_camel_case_types)]
                     struct HandOverSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::HandOverRequest>
-                    for HandOverSvc<T> {
+                    impl<T: Cluster> tonic::server::UnaryService<super::HandOverRequest> for HandOverSvc<T> {
                         type Response = super::HandOverResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::HandOverRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::HandOverRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Cluster>::hand_over(&inner, request).await
-                            };
+                            let fut = async move { <T as Cluster>::hand_over(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -20377,23 +19525,15 @@ pub mod cluster_server {
                 "/gongji.v1.Cluster/SetAutopilot" => {
                     #[allow(non_camel_case_types)]
                     struct SetAutopilotSvc<T: Cluster>(pub Arc<T>);
-                    impl<
-                        T: Cluster,
-                    > tonic::server::UnaryService<super::SetAutopilotRequest>
-                    for SetAutopilotSvc<T> {
+                    impl<T: Cluster> tonic::server::UnaryService<super::SetAutopilotRequest> for SetAutopilotSvc<T> {
                         type Response = super::SetAutopilotResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::SetAutopilotRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Cluster>::set_autopilot(&inner, request).await
-                            };
+                            let fut = async move { <T as Cluster>::set_autopilot(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -20422,21 +19562,12 @@ pub mod cluster_server {
                 "/gongji.v1.Cluster/Snapshot" => {
                     #[allow(non_camel_case_types)]
                     struct SnapshotSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::SnapshotRequest>
-                    for SnapshotSvc<T> {
+                    impl<T: Cluster> tonic::server::UnaryService<super::SnapshotRequest> for SnapshotSvc<T> {
                         type Response = super::SnapshotResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::SnapshotRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::SnapshotRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Cluster>::snapshot(&inner, request).await
-                            };
+                            let fut = async move { <T as Cluster>::snapshot(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -20465,24 +19596,13 @@ pub mod cluster_server {
                 "/gongji.v1.Cluster/Audit" => {
                     #[allow(non_camel_case_types)]
                     struct AuditSvc<T: Cluster>(pub Arc<T>);
-                    impl<
-                        T: Cluster,
-                    > tonic::server::ServerStreamingService<super::AuditRequest>
-                    for AuditSvc<T> {
+                    impl<T: Cluster> tonic::server::ServerStreamingService<super::AuditRequest> for AuditSvc<T> {
                         type Response = super::AuditResponse;
                         type ResponseStream = T::AuditStream;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::ResponseStream>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::AuditRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::ResponseStream>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::AuditRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Cluster>::audit(&inner, request).await
-                            };
+                            let fut = async move { <T as Cluster>::audit(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -20511,24 +19631,13 @@ pub mod cluster_server {
                 "/gongji.v1.Cluster/Backup" => {
                     #[allow(non_camel_case_types)]
                     struct BackupSvc<T: Cluster>(pub Arc<T>);
-                    impl<
-                        T: Cluster,
-                    > tonic::server::ServerStreamingService<super::BackupRequest>
-                    for BackupSvc<T> {
+                    impl<T: Cluster> tonic::server::ServerStreamingService<super::BackupRequest> for BackupSvc<T> {
                         type Response = super::BackupResponse;
                         type ResponseStream = T::BackupStream;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::ResponseStream>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::BackupRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::ResponseStream>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::BackupRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Cluster>::backup(&inner, request).await
-                            };
+                            let fut = async move { <T as Cluster>::backup(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -20557,24 +19666,16 @@ pub mod cluster_server {
                 "/gongji.v1.Cluster/BackupChanges" => {
                     #[allow(non_camel_case_types)]
                     struct BackupChangesSvc<T: Cluster>(pub Arc<T>);
-                    impl<
-                        T: Cluster,
-                    > tonic::server::ServerStreamingService<super::BackupChangesRequest>
-                    for BackupChangesSvc<T> {
+                    impl<T: Cluster> tonic::server::ServerStreamingService<super::BackupChangesRequest> for BackupChangesSvc<T> {
                         type Response = super::BackupChangesResponse;
                         type ResponseStream = T::BackupChangesStream;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::ResponseStream>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::ResponseStream>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::BackupChangesRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Cluster>::backup_changes(&inner, request).await
-                            };
+                            let fut = async move { <T as Cluster>::backup_changes(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -20603,23 +19704,15 @@ pub mod cluster_server {
                 "/gongji.v1.Cluster/ConfirmBackup" => {
                     #[allow(non_camel_case_types)]
                     struct ConfirmBackupSvc<T: Cluster>(pub Arc<T>);
-                    impl<
-                        T: Cluster,
-                    > tonic::server::UnaryService<super::ConfirmBackupRequest>
-                    for ConfirmBackupSvc<T> {
+                    impl<T: Cluster> tonic::server::UnaryService<super::ConfirmBackupRequest> for ConfirmBackupSvc<T> {
                         type Response = super::ConfirmBackupResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ConfirmBackupRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Cluster>::confirm_backup(&inner, request).await
-                            };
+                            let fut = async move { <T as Cluster>::confirm_backup(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -20648,23 +19741,15 @@ pub mod cluster_server {
                 "/gongji.v1.Cluster/ConfirmArchive" => {
                     #[allow(non_camel_case_types)]
                     struct ConfirmArchiveSvc<T: Cluster>(pub Arc<T>);
-                    impl<
-                        T: Cluster,
-                    > tonic::server::UnaryService<super::ConfirmArchiveRequest>
-                    for ConfirmArchiveSvc<T> {
+                    impl<T: Cluster> tonic::server::UnaryService<super::ConfirmArchiveRequest> for ConfirmArchiveSvc<T> {
                         type Response = super::ConfirmArchiveResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ConfirmArchiveRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Cluster>::confirm_archive(&inner, request).await
-                            };
+                            let fut = async move { <T as Cluster>::confirm_archive(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -20693,24 +19778,13 @@ pub mod cluster_server {
                 "/gongji.v1.Cluster/ReadLog" => {
                     #[allow(non_camel_case_types)]
                     struct ReadLogSvc<T: Cluster>(pub Arc<T>);
-                    impl<
-                        T: Cluster,
-                    > tonic::server::ServerStreamingService<super::ReadLogRequest>
-                    for ReadLogSvc<T> {
+                    impl<T: Cluster> tonic::server::ServerStreamingService<super::ReadLogRequest> for ReadLogSvc<T> {
                         type Response = super::ReadLogResponse;
                         type ResponseStream = T::ReadLogStream;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::ResponseStream>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::ReadLogRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::ResponseStream>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::ReadLogRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Cluster>::read_log(&inner, request).await
-                            };
+                            let fut = async move { <T as Cluster>::read_log(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -20739,21 +19813,12 @@ pub mod cluster_server {
                 "/gongji.v1.Cluster/Diagnose" => {
                     #[allow(non_camel_case_types)]
                     struct DiagnoseSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::DiagnoseRequest>
-                    for DiagnoseSvc<T> {
+                    impl<T: Cluster> tonic::server::UnaryService<super::DiagnoseRequest> for DiagnoseSvc<T> {
                         type Response = super::DiagnoseResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::DiagnoseRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::DiagnoseRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Cluster>::diagnose(&inner, request).await
-                            };
+                            let fut = async move { <T as Cluster>::diagnose(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -20782,23 +19847,15 @@ pub mod cluster_server {
                 "/gongji.v1.Cluster/OpenConsole" => {
                     #[allow(non_camel_case_types)]
                     struct OpenConsoleSvc<T: Cluster>(pub Arc<T>);
-                    impl<
-                        T: Cluster,
-                    > tonic::server::UnaryService<super::OpenConsoleRequest>
-                    for OpenConsoleSvc<T> {
+                    impl<T: Cluster> tonic::server::UnaryService<super::OpenConsoleRequest> for OpenConsoleSvc<T> {
                         type Response = super::OpenConsoleResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::OpenConsoleRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Cluster>::open_console(&inner, request).await
-                            };
+                            let fut = async move { <T as Cluster>::open_console(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -20827,23 +19884,15 @@ pub mod cluster_server {
                 "/gongji.v1.Cluster/ServerInfo" => {
                     #[allow(non_camel_case_types)]
                     struct ServerInfoSvc<T: Cluster>(pub Arc<T>);
-                    impl<
-                        T: Cluster,
-                    > tonic::server::UnaryService<super::ServerInfoRequest>
-                    for ServerInfoSvc<T> {
+                    impl<T: Cluster> tonic::server::UnaryService<super::ServerInfoRequest> for ServerInfoSvc<T> {
                         type Response = super::ServerInfoResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ServerInfoRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Cluster>::server_info(&inner, request).await
-                            };
+                            let fut = async move { <T as Cluster>::server_info(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -20869,25 +19918,13 @@ pub mod cluster_server {
                     };
                     Box::pin(fut)
                 }
-                _ => {
-                    Box::pin(async move {
-                        let mut response = http::Response::new(
-                            tonic::body::Body::default(),
-                        );
-                        let headers = response.headers_mut();
-                        headers
-                            .insert(
-                                tonic::Status::GRPC_STATUS,
-                                (tonic::Code::Unimplemented as i32).into(),
-                            );
-                        headers
-                            .insert(
-                                http::header::CONTENT_TYPE,
-                                tonic::metadata::GRPC_CONTENT_TYPE,
-                            );
-                        Ok(response)
-                    })
-                }
+                _ => Box::pin(async move {
+                    let mut response = http::Response::new(tonic::body::Body::default());
+                    let headers = response.headers_mut();
+                    headers.insert(tonic::Status::GRPC_STATUS, (tonic::Code::Unimplemented as i32).into());
+                    headers.insert(http::header::CONTENT_TYPE, tonic::metadata::GRPC_CONTENT_TYPE);
+                    Ok(response)
+                }),
             }
         }
     }
@@ -21986,10 +21023,10 @@ pub mod peer_client {
         missing_docs,
         clippy::wildcard_imports,
         clippy::let_unit_value,
-        clippy::double_must_use,
+        clippy::double_must_use
     )]
-    use tonic::codegen::*;
     use tonic::codegen::http::Uri;
+    use tonic::codegen::*;
     /// Messages between two nodes. A message for another cluster or another node fails with
     /// FAILED_PRECONDITION and the reason WRONG_CLUSTER or WRONG_NODE.
     #[derive(Debug, Clone)]
@@ -22022,22 +21059,18 @@ pub mod peer_client {
             let inner = tonic::client::Grpc::with_origin(inner, origin);
             Self { inner }
         }
-        pub fn with_interceptor<F>(
-            inner: T,
-            interceptor: F,
-        ) -> PeerClient<InterceptedService<T, F>>
+        pub fn with_interceptor<F>(inner: T, interceptor: F) -> PeerClient<InterceptedService<T, F>>
         where
             F: tonic::service::Interceptor,
             T::ResponseBody: Default,
             T: tonic::codegen::Service<
-                http::Request<tonic::body::Body>,
-                Response = http::Response<
-                    <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
+                    http::Request<tonic::body::Body>,
+                    Response = http::Response<
+                        <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
+                    >,
                 >,
-            >,
-            <T as tonic::codegen::Service<
-                http::Request<tonic::body::Body>,
-            >>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
+            <T as tonic::codegen::Service<http::Request<tonic::body::Body>>>::Error:
+                Into<StdError> + std::marker::Send + std::marker::Sync,
         {
             PeerClient::new(InterceptedService::new(inner, interceptor))
         }
@@ -22080,11 +21113,7 @@ pub mod peer_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::checked::Checked::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/Append");
             let mut req = request.into_request();
@@ -22094,9 +21123,7 @@ pub mod peer_client {
         /// Raft: appends entries without waiting for each response.
         pub async fn append_stream(
             &mut self,
-            request: impl tonic::IntoStreamingRequest<
-                Message = super::AppendStreamRequest,
-            >,
+            request: impl tonic::IntoStreamingRequest<Message = super::AppendStreamRequest>,
         ) -> std::result::Result<
             tonic::Response<tonic::codec::Streaming<super::AppendStreamResponse>>,
             tonic::Status,
@@ -22104,18 +21131,11 @@ pub mod peer_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::checked::Checked::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Peer/AppendStream",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/AppendStream");
             let mut req = request.into_streaming_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Peer", "AppendStream"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Peer", "AppendStream"));
             self.inner.streaming(req, path, codec).await
         }
         /// Raft: asks for a vote.
@@ -22126,11 +21146,7 @@ pub mod peer_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::checked::Checked::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/Vote");
             let mut req = request.into_request();
@@ -22141,18 +21157,11 @@ pub mod peer_client {
         pub async fn pre_vote(
             &mut self,
             request: impl tonic::IntoRequest<super::PreVoteRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::PreVoteResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::PreVoteResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::checked::Checked::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/PreVote");
             let mut req = request.into_request();
@@ -22163,95 +21172,56 @@ pub mod peer_client {
         pub async fn transfer_leader(
             &mut self,
             request: impl tonic::IntoRequest<super::TransferLeaderRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::TransferLeaderResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::TransferLeaderResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::checked::Checked::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Peer/TransferLeader",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/TransferLeader");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Peer", "TransferLeader"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Peer", "TransferLeader"));
             self.inner.unary(req, path, codec).await
         }
         /// Returns the part of a snapshot that has already arrived.
         pub async fn snapshot_offset(
             &mut self,
             request: impl tonic::IntoRequest<super::SnapshotOffsetRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::SnapshotOffsetResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::SnapshotOffsetResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::checked::Checked::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Peer/SnapshotOffset",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/SnapshotOffset");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Peer", "SnapshotOffset"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Peer", "SnapshotOffset"));
             self.inner.unary(req, path, codec).await
         }
         /// Sends a snapshot in pieces, beginning at the offset from SnapshotOffset.
         pub async fn install_snapshot(
             &mut self,
-            request: impl tonic::IntoStreamingRequest<
-                Message = super::InstallSnapshotRequest,
-            >,
-        ) -> std::result::Result<
-            tonic::Response<super::InstallSnapshotResponse>,
-            tonic::Status,
-        > {
+            request: impl tonic::IntoStreamingRequest<Message = super::InstallSnapshotRequest>,
+        ) -> std::result::Result<tonic::Response<super::InstallSnapshotResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::checked::Checked::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Peer/InstallSnapshot",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/InstallSnapshot");
             let mut req = request.into_streaming_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Peer", "InstallSnapshot"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Peer", "InstallSnapshot"));
             self.inner.client_streaming(req, path, codec).await
         }
         /// Returns the names and digests of some parts of a snapshot that the node is sending.
         pub async fn list_parts(
             &mut self,
             request: impl tonic::IntoRequest<super::ListPartsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListPartsResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::ListPartsResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::checked::Checked::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/ListParts");
             let mut req = request.into_request();
@@ -22262,18 +21232,11 @@ pub mod peer_client {
         pub async fn get_parts(
             &mut self,
             request: impl tonic::IntoRequest<super::GetPartsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetPartsResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetPartsResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::checked::Checked::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/GetParts");
             let mut req = request.into_request();
@@ -22291,40 +21254,24 @@ pub mod peer_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::checked::Checked::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Peer/GetSnapshot",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/GetSnapshot");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Peer", "GetSnapshot"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Peer", "GetSnapshot"));
             self.inner.server_streaming(req, path, codec).await
         }
         /// Returns records of the journal as they are stored, for a node whose own are damaged.
         pub async fn get_records(
             &mut self,
             request: impl tonic::IntoRequest<super::GetRecordsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetRecordsResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetRecordsResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::checked::Checked::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Peer/GetRecords",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/GetRecords");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Peer", "GetRecords"));
             self.inner.unary(req, path, codec).await
@@ -22333,47 +21280,28 @@ pub mod peer_client {
         pub async fn describe_log(
             &mut self,
             request: impl tonic::IntoRequest<super::DescribeLogRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::DescribeLogResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::DescribeLogResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::checked::Checked::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Peer/DescribeLog",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/DescribeLog");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Peer", "DescribeLog"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Peer", "DescribeLog"));
             self.inner.unary(req, path, codec).await
         }
         /// Returns entries of the Raft log, for a node whose own are damaged. A starting node answers, too.
         pub async fn get_entries(
             &mut self,
             request: impl tonic::IntoRequest<super::GetEntriesRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetEntriesResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetEntriesResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::checked::Checked::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Peer/GetEntries",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/GetEntries");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Peer", "GetEntries"));
             self.inner.unary(req, path, codec).await
@@ -22382,43 +21310,26 @@ pub mod peer_client {
         pub async fn report_overruled(
             &mut self,
             request: impl tonic::IntoRequest<super::ReportOverruledRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ReportOverruledResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::ReportOverruledResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::checked::Checked::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Peer/ReportOverruled",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/ReportOverruled");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Peer", "ReportOverruled"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Peer", "ReportOverruled"));
             self.inner.unary(req, path, codec).await
         }
         /// Forwards transactions to the leader.
         pub async fn propose(
             &mut self,
             request: impl tonic::IntoRequest<super::ProposeRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ProposeResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::ProposeResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::checked::Checked::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/Propose");
             let mut req = request.into_request();
@@ -22429,18 +21340,11 @@ pub mod peer_client {
         pub async fn read_index(
             &mut self,
             request: impl tonic::IntoRequest<super::ReadIndexRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ReadIndexResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::ReadIndexResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::checked::Checked::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/ReadIndex");
             let mut req = request.into_request();
@@ -22451,22 +21355,13 @@ pub mod peer_client {
         pub async fn node_status(
             &mut self,
             request: impl tonic::IntoRequest<super::NodeStatusRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::NodeStatusResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::NodeStatusResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::checked::Checked::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Peer/NodeStatus",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/NodeStatus");
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Peer", "NodeStatus"));
             self.inner.unary(req, path, codec).await
@@ -22475,43 +21370,26 @@ pub mod peer_client {
         pub async fn revocation_lists(
             &mut self,
             request: impl tonic::IntoRequest<super::RevocationListsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::RevocationListsResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::RevocationListsResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::checked::Checked::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/gongji.v1.Peer/RevocationLists",
-            );
+            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/RevocationLists");
             let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("gongji.v1.Peer", "RevocationLists"));
+            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Peer", "RevocationLists"));
             self.inner.unary(req, path, codec).await
         }
         /// Signs the root of the tree over all log entries.
         pub async fn sign_head(
             &mut self,
             request: impl tonic::IntoRequest<super::SignHeadRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::SignHeadResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::SignHeadResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::checked::Checked::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/SignHead");
             let mut req = request.into_request();
@@ -22522,18 +21400,11 @@ pub mod peer_client {
         pub async fn get_tree(
             &mut self,
             request: impl tonic::IntoRequest<super::GetTreeRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetTreeResponse>,
-            tonic::Status,
-        > {
+        ) -> std::result::Result<tonic::Response<super::GetTreeResponse>, tonic::Status> {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
+                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
             let codec = crate::checked::Checked::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/GetTree");
             let mut req = request.into_request();
@@ -22550,7 +21421,7 @@ pub mod peer_server {
         missing_docs,
         clippy::wildcard_imports,
         clippy::let_unit_value,
-        clippy::double_must_use,
+        clippy::double_must_use
     )]
     use tonic::codegen::*;
     /// Generated trait containing gRPC methods that should be implemented for use with PeerServer.
@@ -22564,17 +21435,13 @@ pub mod peer_server {
         /// Server streaming response type for the AppendStream method.
         type AppendStreamStream: tonic::codegen::tokio_stream::Stream<
                 Item = std::result::Result<super::AppendStreamResponse, tonic::Status>,
-            >
-            + std::marker::Send
+            > + std::marker::Send
             + 'static;
         /// Raft: appends entries without waiting for each response.
         async fn append_stream(
             &self,
             request: tonic::Request<tonic::Streaming<super::AppendStreamRequest>>,
-        ) -> std::result::Result<
-            tonic::Response<Self::AppendStreamStream>,
-            tonic::Status,
-        >;
+        ) -> std::result::Result<tonic::Response<Self::AppendStreamStream>, tonic::Status>;
         /// Raft: asks for a vote.
         async fn vote(
             &self,
@@ -22589,88 +21456,57 @@ pub mod peer_server {
         async fn transfer_leader(
             &self,
             request: tonic::Request<super::TransferLeaderRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::TransferLeaderResponse>,
-            tonic::Status,
-        >;
+        ) -> std::result::Result<tonic::Response<super::TransferLeaderResponse>, tonic::Status>;
         /// Returns the part of a snapshot that has already arrived.
         async fn snapshot_offset(
             &self,
             request: tonic::Request<super::SnapshotOffsetRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::SnapshotOffsetResponse>,
-            tonic::Status,
-        >;
+        ) -> std::result::Result<tonic::Response<super::SnapshotOffsetResponse>, tonic::Status>;
         /// Sends a snapshot in pieces, beginning at the offset from SnapshotOffset.
         async fn install_snapshot(
             &self,
             request: tonic::Request<tonic::Streaming<super::InstallSnapshotRequest>>,
-        ) -> std::result::Result<
-            tonic::Response<super::InstallSnapshotResponse>,
-            tonic::Status,
-        >;
+        ) -> std::result::Result<tonic::Response<super::InstallSnapshotResponse>, tonic::Status>;
         /// Returns the names and digests of some parts of a snapshot that the node is sending.
         async fn list_parts(
             &self,
             request: tonic::Request<super::ListPartsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ListPartsResponse>,
-            tonic::Status,
-        >;
+        ) -> std::result::Result<tonic::Response<super::ListPartsResponse>, tonic::Status>;
         /// Returns the parts with these names and digests, as far as the node has them.
         async fn get_parts(
             &self,
             request: tonic::Request<super::GetPartsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetPartsResponse>,
-            tonic::Status,
-        >;
+        ) -> std::result::Result<tonic::Response<super::GetPartsResponse>, tonic::Status>;
         /// Server streaming response type for the GetSnapshot method.
         type GetSnapshotStream: tonic::codegen::tokio_stream::Stream<
                 Item = std::result::Result<super::GetSnapshotResponse, tonic::Status>,
-            >
-            + std::marker::Send
+            > + std::marker::Send
             + 'static;
         /// Returns the list of a snapshot's pages in pieces, for a node whose state or log is damaged.
         async fn get_snapshot(
             &self,
             request: tonic::Request<super::GetSnapshotRequest>,
-        ) -> std::result::Result<
-            tonic::Response<Self::GetSnapshotStream>,
-            tonic::Status,
-        >;
+        ) -> std::result::Result<tonic::Response<Self::GetSnapshotStream>, tonic::Status>;
         /// Returns records of the journal as they are stored, for a node whose own are damaged.
         async fn get_records(
             &self,
             request: tonic::Request<super::GetRecordsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetRecordsResponse>,
-            tonic::Status,
-        >;
+        ) -> std::result::Result<tonic::Response<super::GetRecordsResponse>, tonic::Status>;
         /// Says how the node's Raft log ends, for a node whose own is damaged. A starting node answers, too.
         async fn describe_log(
             &self,
             request: tonic::Request<super::DescribeLogRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::DescribeLogResponse>,
-            tonic::Status,
-        >;
+        ) -> std::result::Result<tonic::Response<super::DescribeLogResponse>, tonic::Status>;
         /// Returns entries of the Raft log, for a node whose own are damaged. A starting node answers, too.
         async fn get_entries(
             &self,
             request: tonic::Request<super::GetEntriesRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::GetEntriesResponse>,
-            tonic::Status,
-        >;
+        ) -> std::result::Result<tonic::Response<super::GetEntriesResponse>, tonic::Status>;
         /// Reports that the leader's log lacks entries which the sender has applied. The sender then stops.
         async fn report_overruled(
             &self,
             request: tonic::Request<super::ReportOverruledRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ReportOverruledResponse>,
-            tonic::Status,
-        >;
+        ) -> std::result::Result<tonic::Response<super::ReportOverruledResponse>, tonic::Status>;
         /// Forwards transactions to the leader.
         async fn propose(
             &self,
@@ -22680,34 +21516,22 @@ pub mod peer_server {
         async fn read_index(
             &self,
             request: tonic::Request<super::ReadIndexRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::ReadIndexResponse>,
-            tonic::Status,
-        >;
+        ) -> std::result::Result<tonic::Response<super::ReadIndexResponse>, tonic::Status>;
         /// Returns the node's status, and its digest at an index.
         async fn node_status(
             &self,
             request: tonic::Request<super::NodeStatusRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::NodeStatusResponse>,
-            tonic::Status,
-        >;
+        ) -> std::result::Result<tonic::Response<super::NodeStatusResponse>, tonic::Status>;
         /// Returns the revocation lists that are in force on the node.
         async fn revocation_lists(
             &self,
             request: tonic::Request<super::RevocationListsRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::RevocationListsResponse>,
-            tonic::Status,
-        >;
+        ) -> std::result::Result<tonic::Response<super::RevocationListsResponse>, tonic::Status>;
         /// Signs the root of the tree over all log entries.
         async fn sign_head(
             &self,
             request: tonic::Request<super::SignHeadRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::SignHeadResponse>,
-            tonic::Status,
-        >;
+        ) -> std::result::Result<tonic::Response<super::SignHeadResponse>, tonic::Status>;
         /// Returns the hashes with which a node that lacks old entries continues the tree.
         async fn get_tree(
             &self,
@@ -22737,10 +21561,7 @@ pub mod peer_server {
                 max_encoding_message_size: None,
             }
         }
-        pub fn with_interceptor<F>(
-            inner: T,
-            interceptor: F,
-        ) -> InterceptedService<Self, F>
+        pub fn with_interceptor<F>(inner: T, interceptor: F) -> InterceptedService<Self, F>
         where
             F: tonic::service::Interceptor,
         {
@@ -22784,10 +21605,7 @@ pub mod peer_server {
         type Response = http::Response<tonic::body::Body>;
         type Error = std::convert::Infallible;
         type Future = BoxFuture<Self::Response, Self::Error>;
-        fn poll_ready(
-            &mut self,
-            _cx: &mut Context<'_>,
-        ) -> Poll<std::result::Result<(), Self::Error>> {
+        fn poll_ready(&mut self, _cx: &mut Context<'_>) -> Poll<std::result::Result<(), Self::Error>> {
             Poll::Ready(Ok(()))
         }
         fn call(&mut self, req: http::Request<B>) -> Self::Future {
@@ -22795,21 +21613,12 @@ pub mod peer_server {
                 "/gongji.v1.Peer/Append" => {
                     #[allow(non_camel_case_types)]
                     struct AppendSvc<T: Peer>(pub Arc<T>);
-                    impl<T: Peer> tonic::server::UnaryService<super::AppendRequest>
-                    for AppendSvc<T> {
+                    impl<T: Peer> tonic::server::UnaryService<super::AppendRequest> for AppendSvc<T> {
                         type Response = super::AppendResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::AppendRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::AppendRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Peer>::append(&inner, request).await
-                            };
+                            let fut = async move { <T as Peer>::append(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -22838,26 +21647,16 @@ pub mod peer_server {
                 "/gongji.v1.Peer/AppendStream" => {
                     #[allow(non_camel_case_types)]
                     struct AppendStreamSvc<T: Peer>(pub Arc<T>);
-                    impl<
-                        T: Peer,
-                    > tonic::server::StreamingService<super::AppendStreamRequest>
-                    for AppendStreamSvc<T> {
+                    impl<T: Peer> tonic::server::StreamingService<super::AppendStreamRequest> for AppendStreamSvc<T> {
                         type Response = super::AppendStreamResponse;
                         type ResponseStream = T::AppendStreamStream;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::ResponseStream>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::ResponseStream>, tonic::Status>;
                         fn call(
                             &mut self,
-                            request: tonic::Request<
-                                tonic::Streaming<super::AppendStreamRequest>,
-                            >,
+                            request: tonic::Request<tonic::Streaming<super::AppendStreamRequest>>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Peer>::append_stream(&inner, request).await
-                            };
+                            let fut = async move { <T as Peer>::append_stream(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -22886,21 +21685,12 @@ pub mod peer_server {
                 "/gongji.v1.Peer/Vote" => {
                     #[allow(non_camel_case_types)]
                     struct VoteSvc<T: Peer>(pub Arc<T>);
-                    impl<T: Peer> tonic::server::UnaryService<super::VoteRequest>
-                    for VoteSvc<T> {
+                    impl<T: Peer> tonic::server::UnaryService<super::VoteRequest> for VoteSvc<T> {
                         type Response = super::VoteResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::VoteRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::VoteRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Peer>::vote(&inner, request).await
-                            };
+                            let fut = async move { <T as Peer>::vote(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -22929,21 +21719,12 @@ pub mod peer_server {
                 "/gongji.v1.Peer/PreVote" => {
                     #[allow(non_camel_case_types)]
                     struct PreVoteSvc<T: Peer>(pub Arc<T>);
-                    impl<T: Peer> tonic::server::UnaryService<super::PreVoteRequest>
-                    for PreVoteSvc<T> {
+                    impl<T: Peer> tonic::server::UnaryService<super::PreVoteRequest> for PreVoteSvc<T> {
                         type Response = super::PreVoteResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::PreVoteRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::PreVoteRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Peer>::pre_vote(&inner, request).await
-                            };
+                            let fut = async move { <T as Peer>::pre_vote(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -22972,23 +21753,15 @@ pub mod peer_server {
                 "/gongji.v1.Peer/TransferLeader" => {
                     #[allow(non_camel_case_types)]
                     struct TransferLeaderSvc<T: Peer>(pub Arc<T>);
-                    impl<
-                        T: Peer,
-                    > tonic::server::UnaryService<super::TransferLeaderRequest>
-                    for TransferLeaderSvc<T> {
+                    impl<T: Peer> tonic::server::UnaryService<super::TransferLeaderRequest> for TransferLeaderSvc<T> {
                         type Response = super::TransferLeaderResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::TransferLeaderRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Peer>::transfer_leader(&inner, request).await
-                            };
+                            let fut = async move { <T as Peer>::transfer_leader(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -23017,23 +21790,15 @@ pub mod peer_server {
                 "/gongji.v1.Peer/SnapshotOffset" => {
                     #[allow(non_camel_case_types)]
                     struct SnapshotOffsetSvc<T: Peer>(pub Arc<T>);
-                    impl<
-                        T: Peer,
-                    > tonic::server::UnaryService<super::SnapshotOffsetRequest>
-                    for SnapshotOffsetSvc<T> {
+                    impl<T: Peer> tonic::server::UnaryService<super::SnapshotOffsetRequest> for SnapshotOffsetSvc<T> {
                         type Response = super::SnapshotOffsetResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::SnapshotOffsetRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Peer>::snapshot_offset(&inner, request).await
-                            };
+                            let fut = async move { <T as Peer>::snapshot_offset(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -23062,26 +21827,15 @@ pub mod peer_server {
                 "/gongji.v1.Peer/InstallSnapshot" => {
                     #[allow(non_camel_case_types)]
                     struct InstallSnapshotSvc<T: Peer>(pub Arc<T>);
-                    impl<
-                        T: Peer,
-                    > tonic::server::ClientStreamingService<
-                        super::InstallSnapshotRequest,
-                    > for InstallSnapshotSvc<T> {
+                    impl<T: Peer> tonic::server::ClientStreamingService<super::InstallSnapshotRequest> for InstallSnapshotSvc<T> {
                         type Response = super::InstallSnapshotResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
-                            request: tonic::Request<
-                                tonic::Streaming<super::InstallSnapshotRequest>,
-                            >,
+                            request: tonic::Request<tonic::Streaming<super::InstallSnapshotRequest>>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Peer>::install_snapshot(&inner, request).await
-                            };
+                            let fut = async move { <T as Peer>::install_snapshot(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -23110,21 +21864,12 @@ pub mod peer_server {
                 "/gongji.v1.Peer/ListParts" => {
                     #[allow(non_camel_case_types)]
                     struct ListPartsSvc<T: Peer>(pub Arc<T>);
-                    impl<T: Peer> tonic::server::UnaryService<super::ListPartsRequest>
-                    for ListPartsSvc<T> {
+                    impl<T: Peer> tonic::server::UnaryService<super::ListPartsRequest> for ListPartsSvc<T> {
                         type Response = super::ListPartsResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::ListPartsRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::ListPartsRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Peer>::list_parts(&inner, request).await
-                            };
+                            let fut = async move { <T as Peer>::list_parts(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -23153,21 +21898,12 @@ pub mod peer_server {
                 "/gongji.v1.Peer/GetParts" => {
                     #[allow(non_camel_case_types)]
                     struct GetPartsSvc<T: Peer>(pub Arc<T>);
-                    impl<T: Peer> tonic::server::UnaryService<super::GetPartsRequest>
-                    for GetPartsSvc<T> {
+                    impl<T: Peer> tonic::server::UnaryService<super::GetPartsRequest> for GetPartsSvc<T> {
                         type Response = super::GetPartsResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetPartsRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::GetPartsRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Peer>::get_parts(&inner, request).await
-                            };
+                            let fut = async move { <T as Peer>::get_parts(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -23196,24 +21932,16 @@ pub mod peer_server {
                 "/gongji.v1.Peer/GetSnapshot" => {
                     #[allow(non_camel_case_types)]
                     struct GetSnapshotSvc<T: Peer>(pub Arc<T>);
-                    impl<
-                        T: Peer,
-                    > tonic::server::ServerStreamingService<super::GetSnapshotRequest>
-                    for GetSnapshotSvc<T> {
+                    impl<T: Peer> tonic::server::ServerStreamingService<super::GetSnapshotRequest> for GetSnapshotSvc<T> {
                         type Response = super::GetSnapshotResponse;
                         type ResponseStream = T::GetSnapshotStream;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::ResponseStream>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::ResponseStream>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::GetSnapshotRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Peer>::get_snapshot(&inner, request).await
-                            };
+                            let fut = async move { <T as Peer>::get_snapshot(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -23242,21 +21970,15 @@ pub mod peer_server {
                 "/gongji.v1.Peer/GetRecords" => {
                     #[allow(non_camel_case_types)]
                     struct GetRecordsSvc<T: Peer>(pub Arc<T>);
-                    impl<T: Peer> tonic::server::UnaryService<super::GetRecordsRequest>
-                    for GetRecordsSvc<T> {
+                    impl<T: Peer> tonic::server::UnaryService<super::GetRecordsRequest> for GetRecordsSvc<T> {
                         type Response = super::GetRecordsResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::GetRecordsRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Peer>::get_records(&inner, request).await
-                            };
+                            let fut = async move { <T as Peer>::get_records(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -23285,21 +22007,15 @@ pub mod peer_server {
                 "/gongji.v1.Peer/DescribeLog" => {
                     #[allow(non_camel_case_types)]
                     struct DescribeLogSvc<T: Peer>(pub Arc<T>);
-                    impl<T: Peer> tonic::server::UnaryService<super::DescribeLogRequest>
-                    for DescribeLogSvc<T> {
+                    impl<T: Peer> tonic::server::UnaryService<super::DescribeLogRequest> for DescribeLogSvc<T> {
                         type Response = super::DescribeLogResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::DescribeLogRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Peer>::describe_log(&inner, request).await
-                            };
+                            let fut = async move { <T as Peer>::describe_log(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -23328,21 +22044,15 @@ pub mod peer_server {
                 "/gongji.v1.Peer/GetEntries" => {
                     #[allow(non_camel_case_types)]
                     struct GetEntriesSvc<T: Peer>(pub Arc<T>);
-                    impl<T: Peer> tonic::server::UnaryService<super::GetEntriesRequest>
-                    for GetEntriesSvc<T> {
+                    impl<T: Peer> tonic::server::UnaryService<super::GetEntriesRequest> for GetEntriesSvc<T> {
                         type Response = super::GetEntriesResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::GetEntriesRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Peer>::get_entries(&inner, request).await
-                            };
+                            let fut = async move { <T as Peer>::get_entries(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -23371,23 +22081,15 @@ pub mod peer_server {
                 "/gongji.v1.Peer/ReportOverruled" => {
                     #[allow(non_camel_case_types)]
                     struct ReportOverruledSvc<T: Peer>(pub Arc<T>);
-                    impl<
-                        T: Peer,
-                    > tonic::server::UnaryService<super::ReportOverruledRequest>
-                    for ReportOverruledSvc<T> {
+                    impl<T: Peer> tonic::server::UnaryService<super::ReportOverruledRequest> for ReportOverruledSvc<T> {
                         type Response = super::ReportOverruledResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ReportOverruledRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Peer>::report_overruled(&inner, request).await
-                            };
+                            let fut = async move { <T as Peer>::report_overruled(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -23416,21 +22118,12 @@ pub mod peer_server {
                 "/gongji.v1.Peer/Propose" => {
                     #[allow(non_camel_case_types)]
                     struct ProposeSvc<T: Peer>(pub Arc<T>);
-                    impl<T: Peer> tonic::server::UnaryService<super::ProposeRequest>
-                    for ProposeSvc<T> {
+                    impl<T: Peer> tonic::server::UnaryService<super::ProposeRequest> for ProposeSvc<T> {
                         type Response = super::ProposeResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::ProposeRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::ProposeRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Peer>::propose(&inner, request).await
-                            };
+                            let fut = async move { <T as Peer>::propose(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -23459,21 +22152,12 @@ pub mod peer_server {
                 "/gongji.v1.Peer/ReadIndex" => {
                     #[allow(non_camel_case_types)]
                     struct ReadIndexSvc<T: Peer>(pub Arc<T>);
-                    impl<T: Peer> tonic::server::UnaryService<super::ReadIndexRequest>
-                    for ReadIndexSvc<T> {
+                    impl<T: Peer> tonic::server::UnaryService<super::ReadIndexRequest> for ReadIndexSvc<T> {
                         type Response = super::ReadIndexResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::ReadIndexRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::ReadIndexRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Peer>::read_index(&inner, request).await
-                            };
+                            let fut = async move { <T as Peer>::read_index(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -23502,21 +22186,15 @@ pub mod peer_server {
                 "/gongji.v1.Peer/NodeStatus" => {
                     #[allow(non_camel_case_types)]
                     struct NodeStatusSvc<T: Peer>(pub Arc<T>);
-                    impl<T: Peer> tonic::server::UnaryService<super::NodeStatusRequest>
-                    for NodeStatusSvc<T> {
+                    impl<T: Peer> tonic::server::UnaryService<super::NodeStatusRequest> for NodeStatusSvc<T> {
                         type Response = super::NodeStatusResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::NodeStatusRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Peer>::node_status(&inner, request).await
-                            };
+                            let fut = async move { <T as Peer>::node_status(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -23545,23 +22223,15 @@ pub mod peer_server {
                 "/gongji.v1.Peer/RevocationLists" => {
                     #[allow(non_camel_case_types)]
                     struct RevocationListsSvc<T: Peer>(pub Arc<T>);
-                    impl<
-                        T: Peer,
-                    > tonic::server::UnaryService<super::RevocationListsRequest>
-                    for RevocationListsSvc<T> {
+                    impl<T: Peer> tonic::server::UnaryService<super::RevocationListsRequest> for RevocationListsSvc<T> {
                         type Response = super::RevocationListsResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::RevocationListsRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Peer>::revocation_lists(&inner, request).await
-                            };
+                            let fut = async move { <T as Peer>::revocation_lists(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -23590,21 +22260,12 @@ pub mod peer_server {
                 "/gongji.v1.Peer/SignHead" => {
                     #[allow(non_camel_case_types)]
                     struct SignHeadSvc<T: Peer>(pub Arc<T>);
-                    impl<T: Peer> tonic::server::UnaryService<super::SignHeadRequest>
-                    for SignHeadSvc<T> {
+                    impl<T: Peer> tonic::server::UnaryService<super::SignHeadRequest> for SignHeadSvc<T> {
                         type Response = super::SignHeadResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::SignHeadRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::SignHeadRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Peer>::sign_head(&inner, request).await
-                            };
+                            let fut = async move { <T as Peer>::sign_head(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -23633,21 +22294,12 @@ pub mod peer_server {
                 "/gongji.v1.Peer/GetTree" => {
                     #[allow(non_camel_case_types)]
                     struct GetTreeSvc<T: Peer>(pub Arc<T>);
-                    impl<T: Peer> tonic::server::UnaryService<super::GetTreeRequest>
-                    for GetTreeSvc<T> {
+                    impl<T: Peer> tonic::server::UnaryService<super::GetTreeRequest> for GetTreeSvc<T> {
                         type Response = super::GetTreeResponse;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::GetTreeRequest>,
-                        ) -> Self::Future {
+                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        fn call(&mut self, request: tonic::Request<super::GetTreeRequest>) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Peer>::get_tree(&inner, request).await
-                            };
+                            let fut = async move { <T as Peer>::get_tree(&inner, request).await };
                             Box::pin(fut)
                         }
                     }
@@ -23673,25 +22325,13 @@ pub mod peer_server {
                     };
                     Box::pin(fut)
                 }
-                _ => {
-                    Box::pin(async move {
-                        let mut response = http::Response::new(
-                            tonic::body::Body::default(),
-                        );
-                        let headers = response.headers_mut();
-                        headers
-                            .insert(
-                                tonic::Status::GRPC_STATUS,
-                                (tonic::Code::Unimplemented as i32).into(),
-                            );
-                        headers
-                            .insert(
-                                http::header::CONTENT_TYPE,
-                                tonic::metadata::GRPC_CONTENT_TYPE,
-                            );
-                        Ok(response)
-                    })
-                }
+                _ => Box::pin(async move {
+                    let mut response = http::Response::new(tonic::body::Body::default());
+                    let headers = response.headers_mut();
+                    headers.insert(tonic::Status::GRPC_STATUS, (tonic::Code::Unimplemented as i32).into());
+                    headers.insert(http::header::CONTENT_TYPE, tonic::metadata::GRPC_CONTENT_TYPE);
+                    Ok(response)
+                }),
             }
         }
     }

@@ -523,3 +523,9 @@ impl Verb for pb::ReportLostBill {
         PbCall::ReportLostBill(self)
     }
 }
+
+impl Verb for pb::WithdrawRecovery {
+    fn into_call(self) -> PbCall {
+        PbCall::WithdrawRecovery(self)
+    }
+}

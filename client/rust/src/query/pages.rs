@@ -120,6 +120,14 @@ impl Pages<pb::ListRelationsRequest> {
     }
 }
 
+impl Pages<pb::ListBillsRequest> {
+    /// Keeps only bills with this present amount, aid or part of a relative, in yuan.
+    pub fn amount(mut self, amount: impl Into<String>) -> Self {
+        self.question.amount = amount.into();
+        self
+    }
+}
+
 impl Pages<pb::ListMovementsRequest> {
     /// Also lists the money that stays inside one area. With a node up to 0.5.0, the field `with_local` is then malformed.
     pub fn with_local(mut self) -> Self {

@@ -95,6 +95,7 @@ impl Transaction {
             | RecallPrepayment(_)
             | ReceiveTransfer(_)
             | Recover(_)
+            | WithdrawRecovery(_)
             | ReduceQuota(_)
             | RegisterArea(_)
             | RegisterDeath(_)

@@ -341,7 +341,9 @@ impl<'a> Resolver<'a> {
             Event::Refunded { refund, payment, .. } | Event::RefundUndone { refund, payment, .. } => {
                 self.add_refund(refund, payment)?;
             }
-            Event::PaymentReversed { payment, .. } | Event::Recovered { payment, .. } => {
+            Event::PaymentReversed { payment, .. }
+            | Event::Recovered { payment, .. }
+            | Event::DebtSet { payment, .. } => {
                 self.add_payment(payment)?;
             }
             // The events before it tell everybody else.

@@ -12,7 +12,8 @@ use crate::id::{Area, CaseId, FileNumber, Institution, PaymentId, Position, Prov
 use crate::money::Fen;
 use crate::stamp::{Day, Month, Stamp};
 use crate::state::{
-    Payee, PaymentNo, PaymentRecord, PortabilityRecord, RefundNo, RefundRecord, Selection, State, Use,
+    DebtChange, Payee, PaymentNo, PaymentRecord, PortabilityRecord, RefundNo, RefundRecord, Selection, State,
+    Use,
 };
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
@@ -31,6 +32,8 @@ pub enum MovementKind {
     /// that one. The area that had paid owes it (rule `refund-after-move`). If such a refund is undone, it owes
     /// less again.
     Portability,
+    /// The area's debt to an institution for withdrawn recoveries has changed. The row is local, and no account pays it.
+    Debt,
 }
 
 /// A change of one area's debt to another.
@@ -106,7 +109,7 @@ pub struct MovementPage {
 pub enum Sources {
     /// Payments, refunds and the ends of transfers.
     All,
-    /// Refunds and their undoings alone.
+    /// Refunds, their undoings, and the debts for withdrawn recoveries.
     Refunds,
 }
 
@@ -115,6 +118,7 @@ enum Source<'a> {
     Payment(&'a PaymentRecord),
     Refund(&'a RefundRecord),
     Portability(&'a PortabilityRecord),
+    Debt(&'a DebtChange),
 }
 
 /// The movements of a month after the cursor `after`, for one province or for all.
@@ -167,9 +171,11 @@ pub fn page_of(
     let refunds: Vec<_> = refunds.into_iter().map(refund).collect();
     let ends = state.portability.range(from..end).take(limit_of_others);
     let ends: Vec<_> = ends.map(|(position, record)| (*position, Source::Portability(record))).collect();
+    let debts = state.debt_changes.range(from..end).take(limit);
+    let debts: Vec<_> = debts.map(|(position, change)| (*position, Source::Debt(change))).collect();
 
     // If one kind reached its limit, the page ends there for all kinds. So the rows stay in order.
-    let kinds = [refunds, payments, ends];
+    let kinds = [refunds, payments, ends, debts];
     let last_positions = kinds.iter().filter(|kind| kind.len() == limit).filter_map(|kind| kind.last());
     let page_end = last_positions.map(|(position, _)| *position).min();
     // A revision may refund one payment and then make another.
@@ -189,7 +195,7 @@ pub fn page_of(
         }
         let mut collector = MovementCollector { state, position, at: Stamp(0), rows: Vec::new() };
         // A payer may be a party to the new payment alone. The rows of the refund still come first in its numbers.
-        if let ([Source::Payment(record)], Selection::Areas(_)) = (&sources[..], selection)
+        if let ([Source::Payment(record), ..], Selection::Areas(_)) = (&sources[..], selection)
             && record.bill().is_some()
             && let Some(refund) = state.refunds.get(RefundId(position))
         {
@@ -200,6 +206,7 @@ pub fn page_of(
                 Source::Payment(record) => collector.add_payment(record),
                 Source::Refund(record) => collector.add_refund(record),
                 Source::Portability(record) => collector.add_transfer(record),
+                Source::Debt(change) => collector.add_debt(change),
             }
         }
         if collector.at.month() == month {
@@ -321,6 +328,19 @@ impl MovementCollector<'_> {
             let row = self.row(MovementKind::Portability, *payer, record.to, *usage, signed(*amount));
             self.add(Movement { case: Some(self.state.cases.key(record.case)), ..row });
         }
+    }
+
+    fn add_debt(&mut self, change: &DebtChange) {
+        self.at = change.at;
+        let payment = &self.state.payments[change.payment];
+        let fen = signed(change.to) - signed(change.from);
+        self.add(Movement {
+            payment: Some(self.state.payments.key(change.payment)),
+            institution: payee(payment),
+            file: Some(change.file),
+            invoice: payment.invoice.as_deref().map(Invoice::without_sums),
+            ..self.row(MovementKind::Debt, payment.area, payment.area, payment.usage, fen)
+        });
     }
 
     fn row(&self, kind: MovementKind, payer: Area, payee: Area, usage: Use, fen: i64) -> Movement {

@@ -1,6 +1,79 @@
-//! The relations of a person, which may be too many for one answer.
+//! The relations of a person, which may be too many for one answer, and where the money of one is.
 
+use super::history;
+use crate::money::{Fen, Sum};
+use crate::rules::delayed_return::end_of_next_month;
+use crate::stamp::Stamp;
 use crate::state::{PersonNo, RecordNo, RelationNo, State};
+
+/// The money of a relation. `granted` is the sum of the other amounts (rule `quota-money`).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Money {
+    /// All quota that was ever given. For direct aid, it is what is paid or held.
+    pub granted: Sum,
+    /// What it pays of bills, less refunds and recoveries.
+    pub paid: Sum,
+    /// What the donor has back.
+    pub returned: Sum,
+    /// What is left in the quota.
+    pub unused: Fen,
+    /// What is held for authorised spending.
+    pub held: Fen,
+    /// What has left the quota, and is retained or returns late.
+    pub frozen: Sum,
+    /// The moment from which all of that is free.
+    pub frozen_until: Option<Stamp>,
+}
+
+/// Says where the money of a relation is. This reads the donor's payments since it began, because refunds and undoings outside
+/// the quota leave its figures as they were.
+pub fn money(state: &State, relation: RelationNo) -> Money {
+    let record = &state.relations[relation];
+    let began = state.relations.key(relation).0;
+    let payments = history::aid(state, state.owner(record.donor), None)
+        .take_while(|payment| state.payments.key(*payment).0 > began);
+    let legs =
+        payments.flat_map(|payment| &state.payments[payment].legs).filter(|leg| leg.relation == relation);
+    let paid = legs.fold(Sum::ZERO, |sum, leg| sum.plus(leg.unrefunded()));
+
+    let in_use = paid.plus(record.unused).plus(record.held);
+    // Below `level::QUOTA_BOUNDS_UNDOING`, an undoing could take more from the donor than she had given.
+    let granted =
+        if record.direct.is_some() { in_use } else { record.returned.plus(record.limit).max(in_use) };
+    let left = granted.saturating_sub(in_use);
+
+    let frozen = still_frozen(state, relation).fold(Sum::ZERO, |sum, (amount, _)| sum.plus(amount)).min(left);
+    let frozen_until =
+        still_frozen(state, relation).map(|(_, until)| until).max().filter(|_| frozen != Sum::ZERO);
+    Money {
+        granted,
+        paid,
+        returned: left.saturating_sub(frozen),
+        unused: record.unused,
+        held: record.held,
+        frozen,
+        frozen_until,
+    }
+}
+
+/// The amounts that have left a quota and are not free yet, each with the moment at which it will be.
+fn still_frozen(state: &State, relation: RelationNo) -> impl Iterator<Item = (Fen, Stamp)> {
+    let record = &state.relations[relation];
+    let donor = state.owner(record.donor);
+    let retentions = state.persons[donor]
+        .retentions(state.now)
+        .filter(move |retention| retention.relation == Some(relation));
+    let delayed = record.end.as_deref().and_then(|end| {
+        let returns = end_of_next_month(end.at.month());
+        // This is the sum for all relations of the donor that ended in that month.
+        let waiting = *state.returns.get((returns, donor))?;
+        Some((end.delayed.unwrap_or(waiting).min(waiting), returns))
+    });
+    retentions
+        .map(|retention| (retention.in_account, retention.until))
+        .chain(delayed)
+        .filter(|(amount, _)| !amount.is_zero())
+}
 
 /// A donor's active relations and pending proposals from `from` on, the oldest first.
 pub fn given(

@@ -5,11 +5,11 @@
 use super::history::ended_as_beneficiary;
 use super::relations::proposed;
 use crate::command::{Credential, CredentialKind, Spend};
-use crate::decision::Refusal;
-use crate::id::{Area, Institution, MedType};
+use crate::decision::{Refusal, Skipped};
+use crate::id::{Area, Institution, MedType, Position};
 use crate::money::Fen;
 use crate::rules::pay::{self, Bill, Plan};
-use crate::state::{Payee, PaymentNo, PersonNo, RelationNo, RelationState, State, Use};
+use crate::state::{Payee, PaymentNo, PersonNo, RelationNo, RelationState, Shortfall, State, Use};
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
@@ -130,36 +130,52 @@ fn source_in_plan(state: &State, plan: &Plan, relation: Option<RelationNo>) -> S
     Source { relation, amount, obstacle: amount.is_zero().then_some(obstacle) }
 }
 
+/// A relation, or none for the own account, with the reason why it has paid no more.
+pub type Reason = (Option<RelationNo>, Obstacle);
+
 /// The reasons why a payment has left cash: first that of the own account, and then one for each relative.
 /// The payment's record has those of the rules. The others follow from the relations that the beneficiary
 /// had.
-pub fn obstacles(state: &State, payment: PaymentNo) -> Vec<(Option<RelationNo>, Obstacle)> {
+pub fn obstacles(state: &State, payment: PaymentNo) -> Vec<Reason> {
     let record = &state.payments[payment];
-    let position = state.payments.key(payment).0;
     if record.cash.is_zero() {
         return Vec::new();
     }
 
     // The relations that the record of the payment names: skipped ones, and those that paid all that they
     // could.
-    let skipped = record.skipped.iter().flatten();
-    let skipped = skipped
-        .filter_map(|entry| Some((state.relations.find(entry.relation)?, Obstacle::Rule(entry.reason))));
     let drained = record.legs.iter().map(|leg| match state.relations[leg.relation].direct {
         None => (leg.relation, Obstacle::Rule(Refusal::QuotaUsedUp)),
         Some(_) => (leg.relation, Obstacle::NoQuota),
     });
+    let named = skipped(state, record.skipped.as_deref().unwrap_or_default()).chain(drained);
+    let mut others = other_relations(state, record.beneficiary, state.payments.key(payment).0);
+    // The donor who pays a premium asks no other quota, so nothing is known about these.
+    if matches!(record.payee, Payee::Premium(..)) && record.legs.len() == 1 {
+        others.retain(|(relation, _)| state.relations[*relation].limit.is_zero());
+    }
+    one_for_each_donor(state, record.own_skipped, named.chain(others))
+}
 
-    // The other relations that existed at the time, the newest first.
-    let person = state.owner(record.beneficiary);
+/// The same for a revision that has moved no money.
+pub(super) fn obstacles_of_revision(state: &State, shortfall: &Shortfall) -> Vec<Reason> {
+    let others = other_relations(state, shortfall.beneficiary, shortfall.position);
+    one_for_each_donor(state, None, skipped(state, &shortfall.skipped).chain(others))
+}
+
+fn skipped(state: &State, skipped: &[Skipped]) -> impl Iterator<Item = (RelationNo, Obstacle)> {
+    skipped
+        .iter()
+        .filter_map(|entry| Some((state.relations.find(entry.relation)?, Obstacle::Rule(entry.reason))))
+}
+
+/// The relations that a beneficiary had at a position, the newest first, with the obstacles that no rule names.
+fn other_relations(state: &State, beneficiary: PersonNo, position: Position) -> Vec<(RelationNo, Obstacle)> {
+    let person = state.owner(beneficiary);
     let mut others = ended_as_beneficiary(state, person, None, MAX_RELATIONS_EXAMINED);
     others.extend(&state.persons[person].donors);
     others.extend(proposed(state, person, None).take(MAX_RELATIONS_EXAMINED));
     others.retain(|relation| state.relations.key(*relation).0 < position);
-    // The donor who pays a premium asks no other quota, so nothing is known about these.
-    if matches!(record.payee, Payee::Premium(..)) && record.legs.len() == 1 {
-        others.retain(|relation| state.relations[*relation].limit.is_zero());
-    }
     others.sort_unstable();
     let others = others.into_iter().rev().map(|relation| {
         let other = &state.relations[relation];
@@ -170,13 +186,19 @@ pub fn obstacles(state: &State, payment: PaymentNo) -> Vec<(Option<RelationNo>, 
             RelationState::Released { .. } | RelationState::Active => (relation, Obstacle::NoQuota),
         }
     });
+    others.collect()
+}
 
-    // Each donor is listed once, with the first of these obstacles.
+/// Lists the own account, and each donor with the first of her obstacles.
+fn one_for_each_donor(
+    state: &State,
+    own: Option<Refusal>,
+    relatives: impl Iterator<Item = (RelationNo, Obstacle)>,
+) -> Vec<Reason> {
     let mut donors = BTreeSet::new();
-    let relatives = skipped.chain(drained).chain(others);
     let relatives =
         relatives.filter(|(relation, _)| donors.insert(state.owner(state.relations[*relation].donor)));
-    let mut found = alloc::vec![(None, record.own_skipped.map_or(Obstacle::NoOwnMoney, Obstacle::Rule))];
+    let mut found = alloc::vec![(None, own.map_or(Obstacle::NoOwnMoney, Obstacle::Rule))];
     found.extend(relatives.map(|(relation, obstacle)| (Some(relation), obstacle)));
     if found.len() == 1 {
         found.push((None, Obstacle::NoRelation));

@@ -18,7 +18,7 @@ pub(super) fn delay_return(state: &mut State, donor: PersonNo, amount: Fen) -> S
 }
 
 /// The end of the next month, as the beginning of the month after it.
-fn end_of_next_month(month: Month) -> Stamp {
+pub(crate) fn end_of_next_month(month: Month) -> Stamp {
     month.next().next().start()
 }
 

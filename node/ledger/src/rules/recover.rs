@@ -48,7 +48,7 @@ impl Verb for Recover {
         let kind = kind(state, &state.payments[payment]);
         let refunded = refund_as(state, payment, amount, RefundWindow::Ignored, kind)?;
         retention::begin_for_request(state);
-        state.refunds[refund].recovery = Some(Box::new(Recovery { by: *caller, file }));
+        state.refunds[refund].recovery = Some(Box::new(Recovery { by: *caller, file, withdrawn: None }));
         Ok([refunded, Event::Recovered { payment: id, file }].into_iter().collect())
     }
 }

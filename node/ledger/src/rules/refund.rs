@@ -1,9 +1,9 @@
 //! A payment is refunded, in part or in full (退费). `refunding` divides and books the refund.
 
 use super::refunding::{RefundWindow, refund_payment};
-use super::{RuleResult, Verb, done, ensure, owns_hold_or_payment, retention};
+use super::{RuleResult, Verb, debt, ensure, owns_hold_or_payment, retention};
 use crate::command::{Caller, InsuranceStatus};
-use crate::decision::Refusal;
+use crate::decision::{Event, Events, Refusal};
 use crate::id::PaymentId;
 use crate::level;
 use crate::money::Fen;
@@ -36,9 +36,23 @@ impl Verb for Refund {
         if state.rule_level() >= level::PREMIUM_YEARS {
             ensure_insured_may_refund(state, payment)?;
         }
-        let refunded = refund_payment(state, payment, self.amount, RefundWindow::Enforced)?;
-        retention::begin_for_request(state);
-        done(refunded)
+
+        // After the cash, a refund takes the area's debt for withdrawn recoveries, and only then the money of accounts.
+        let record = &state.payments[payment];
+        let beyond_cash =
+            self.amount.map_or(Fen::MAX, |amount| amount.saturating_sub(record.unrefunded_cash()));
+        let of_debt = state.debt_of(payment).min(beyond_cash);
+        let rest = self.amount.map(|amount| amount.saturating_sub(of_debt));
+        let mut events = Events::new();
+        if of_debt.is_zero() || !rest.unwrap_or(record.unrefunded()).is_zero() {
+            events.push(refund_payment(state, payment, rest, RefundWindow::Enforced)?);
+            retention::begin_for_request(state);
+        }
+        if !of_debt.is_zero() {
+            events
+                .push(Event::DebtSet { payment: self.payment, debt: debt::refund(state, payment, of_debt) });
+        }
+        Ok(events)
     }
 }
 

@@ -29,14 +29,15 @@ pub(super) fn close_proposal(state: &mut State, relation: RelationNo) {
         state.relations_by_donor.remove((record.donor, relation));
         state.proposals_by_beneficiary.remove((record.beneficiary, relation));
         state.proposals_by_deadline.remove((lapses, relation));
-        record_end(state, relation);
+        record_end(state, relation, Fen::ZERO);
     }
 }
 
 /// Records the end of a relation, and adds it to the history of its parties.
-fn record_end(state: &mut State, relation: RelationNo) {
+fn record_end(state: &mut State, relation: RelationNo, delayed: Fen) {
     if state.rule_level() >= level::RELATION_HISTORY {
-        let end = End { position: state.position, at: state.now };
+        let delayed = (state.rule_level() >= level::RELATION_MONEY).then_some(delayed);
+        let end = End { position: state.position, at: state.now, delayed };
         let record = &mut state.relations[relation];
         record.end = Some(Box::new(end));
         state.ended_by_donor.add((record.donor, Reverse(relation)));
@@ -88,7 +89,7 @@ pub(super) fn end_relation(
 
     state.persons[beneficiary].donors.retain(|other| *other != relation);
     state.relations_by_donor.remove((donor, relation));
-    record_end(state, relation);
+    record_end(state, relation, delayed);
     if let Some(at) = expires {
         state.quotas_by_expiry.remove((at, relation));
     }

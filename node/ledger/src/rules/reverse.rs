@@ -64,7 +64,9 @@ impl Verb for Reverse {
                         && !record.undone
                         && (payment.is_cancelled() || payment.reversed);
                     let is_refused = recovery_stays && state.rule_level() >= level::RECOVERIES_ARE_DEDUCTED;
-                    ensure(!is_refused, Refusal::ReversalImpossible)?;
+                    let is_owed = !record.undone
+                        && record.recovery.as_ref().is_some_and(|recovery| recovery.withdrawn.is_some());
+                    ensure(!is_refused && !is_owed, Refusal::ReversalImpossible)?;
                     let undone = if payment.is_cancelled() {
                         Events::new()
                     } else {
@@ -153,10 +155,16 @@ enum Reversible {
 }
 
 /// The reversible effect among the events of a request. There is none if the request was itself a reversal, or a
-/// revision, which only the next one changes.
+/// revision, which only the next one changes, or if it has set a debt.
 fn reversible(events: &[Event]) -> Option<Reversible> {
     if events.iter().any(|event| {
-        matches!(event, Event::Reversed { .. } | Event::PaymentReversed { .. } | Event::BillRevised { .. })
+        matches!(
+            event,
+            Event::Reversed { .. }
+                | Event::PaymentReversed { .. }
+                | Event::BillRevised { .. }
+                | Event::DebtSet { .. }
+        )
     }) {
         return None;
     }

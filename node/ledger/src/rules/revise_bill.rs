@@ -4,19 +4,19 @@
 //! one payment at most that is not refunded in full.
 
 use super::insurer::Present;
-use super::pay::{self, Bill};
+use super::pay::{self, Bill, Plan};
 use super::premium_bill::PremiumClaim;
 use super::refunding::{RefundWindow, refund_payment};
 use super::undo_refund::{Undoing, undo_refund};
-use super::{RuleResult, Verb, done, ensure, invoice, pay_premium, retention};
+use super::{RuleResult, Verb, debt, done, ensure, invoice, pay_premium, retention};
 use crate::command::{
     Caller, Credential, CredentialKind, InstitutionKind, Insurance, Invoice, Premium, Spend,
 };
-use crate::decision::{Event, Events, Refusal};
+use crate::decision::{Event, Events, Refusal, Skipped};
 use crate::id::{Institution, MedType, Person, Reference};
 use crate::level;
 use crate::money::Fen;
-use crate::state::{BillAid, Issuer, Payee, PaymentNo, RefundNo, RevisionRecord, State};
+use crate::state::{BillAid, Issuer, Payee, PaymentNo, RefundNo, RevisionRecord, Shortfall, State};
 use alloc::boxed::Box;
 use serde::{Deserialize, Serialize};
 
@@ -87,6 +87,9 @@ impl Verb for ReviseBill {
         };
         *state.revisions.get_or_default((issuer, bill)) =
             RevisionRecord { revision, amount, payment, replaced };
+        if let (Some(former), Some(last)) = (standing.last, payment) {
+            debt::revise(state, former, last);
+        }
         events.push(revised(revision, state.bill_aid(issuer, bill)));
         Ok(events)
     }
@@ -175,6 +178,7 @@ impl ReviseBill {
         if let Some(replaced) = bill.replaces {
             let aid = net.checked_sub(plan.cash).expect("cash is a part of the amount");
             if aid <= state.payments[replaced].standing_aid() {
+                self.note_shortfall(state, caller, &bill, plan);
                 return Ok(events);
             }
             events.push(refund_payment(state, replaced, None, RefundWindow::Enforced)?);
@@ -186,6 +190,27 @@ impl ReviseBill {
         }
         events.push(pay::pay(state, bill, plan));
         Ok(events)
+    }
+
+    /// Notes why the plan of a payment has no more aid than the bill has.
+    fn note_shortfall(&self, state: &mut State, caller: &Caller, bill: &Bill, plan: Plan) {
+        let Some(issuer) = self.issuer(caller).filter(|_| state.rule_level() >= level::REVISION_REASONS)
+        else {
+            return;
+        };
+        let quotas = plan.parts.iter().filter(|part| state.relations[part.relation].direct.is_none());
+        let used_up = quotas.map(|part| Skipped {
+            relation: state.relations.key(part.relation),
+            reason: Refusal::QuotaUsedUp,
+        });
+        let skipped = plan.skipped.iter().copied().chain(used_up).collect();
+        let shortfall = Shortfall {
+            revision: self.revision,
+            position: state.position,
+            beneficiary: bill.beneficiary,
+            skipped,
+        };
+        state.shortfalls.set((issuer, self.bill), shortfall);
     }
 
     /// Checks that the amount, less recoveries, can be paid anew, and returns its bill.

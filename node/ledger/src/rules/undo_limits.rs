@@ -58,7 +58,8 @@ pub(super) fn is_within_revision(state: &State, caller: &Caller, number: RefundN
     let Some((issuer, bill)) = state.bill_of(refund.payment) else { return true };
     let Some(revision) = state.revisions.get((issuer, bill)) else { return true };
     let standing = state.bill_aid(issuer, bill);
-    let recovered = standing.recoveries.map_or(Fen::ZERO, |recoveries| recoveries.sum);
+    let recovered =
+        standing.recoveries.map_or(Fen::ZERO, |recoveries| recoveries.sum.saturating_sub(standing.withdrawn));
     let more = if refund.recovery.is_some() { Fen::ZERO } else { refund.aid() };
     (!matches!(caller, Caller::Institution(_)) || state.payments[refund.payment].awaits_platform())
         && standing.last == Some(refund.payment)

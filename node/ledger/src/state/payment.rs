@@ -320,6 +320,11 @@ impl RefundRecord {
         sum.expect("no more than the personal share")
     }
 
+    /// The money of accounts: the donors' parts and the own one.
+    pub fn without_cash(&self) -> Fen {
+        self.amount.checked_sub(self.cash).expect("cash is a part of the amount")
+    }
+
     /// True for a refund that was not undone.
     pub fn stands(&self) -> bool {
         self.undoes.is_none() && !self.undone
@@ -333,6 +338,9 @@ pub struct Recovery {
     pub by: Caller,
     /// The case number.
     pub file: FileNumber,
+    /// The case number of its withdrawal.
+    #[serde(with = "codec::later")]
+    pub withdrawn: Option<FileNumber>,
 }
 
 /// A part of a refund.

@@ -93,6 +93,9 @@ pub struct End {
     pub position: Position,
     /// Ledger time.
     pub at: Stamp,
+    /// The unused quota whose return was delayed, from `level::RELATION_MONEY` on.
+    #[serde(with = "codec::later")]
+    pub delayed: Option<Fen>,
 }
 
 /// The agencies that have acted for the parties of a relation at their service counters (rule `rights-counter`).
@@ -168,7 +171,7 @@ impl Direct {
     /// The amount that undoings may still add to a month.
     pub(crate) fn undoable_in(&self, month: Month) -> Fen {
         let bound = self.bounds.iter().flatten().find(|bound| bound.month == month);
-        bound.map_or(Fen::MAX, |bound| excess(bound.highest, bound.spent))
+        bound.map_or(Fen::MAX, |bound| bound.highest.saturating_sub(bound.spent))
     }
 
     fn change_bound(&mut self, month: Month, change: impl FnOnce(Fen) -> Fen) {
@@ -203,16 +206,12 @@ impl Direct {
     /// `floor` must stay there, and the `promised` part of the limit stays unused.
     pub(crate) fn spendable(&self, month: Month, available: Fen, floor: Fen, promised: Fen) -> Fen {
         let spent = self.spent_in(month).checked_add(promised).unwrap_or(Fen::MAX);
-        let left_of = |limit: Option<Fen>, less| limit.map_or(Fen::MAX, |limit| excess(limit, less));
-        excess(available, floor)
+        let left_of = |limit: Option<Fen>, less| limit.map_or(Fen::MAX, |limit| limit.saturating_sub(less));
+        available
+            .saturating_sub(floor)
             .min(left_of(self.limits.payment_max, Fen::ZERO))
             .min(left_of(self.limits.month_max, spent))
     }
-}
-
-/// The part of an amount above another one, or zero.
-fn excess(amount: Fen, other: Fen) -> Fen {
-    amount.checked_sub(other).unwrap_or(Fen::ZERO)
 }
 
 impl State {
@@ -355,7 +354,7 @@ impl RelationRecord {
     /// ended.
     pub(crate) fn uncount_direct_use(&mut self, amount: Fen, month: Month) {
         if let Some(direct) = &mut self.direct {
-            direct.change_spent(month, |spent| excess(spent, amount));
+            direct.change_spent(month, |spent| spent.saturating_sub(amount));
         }
     }
 
@@ -374,7 +373,7 @@ impl RelationRecord {
 
     /// The unused part that came from the first wallet. It pays first.
     pub fn historic(&self) -> Fen {
-        excess(self.historic_until, self.used_or_held())
+        self.historic_until.saturating_sub(self.used_or_held())
     }
 
     /// Adds quota of the first wallet, which is unused already.
@@ -388,8 +387,8 @@ impl RelationRecord {
     pub(crate) fn recall(&mut self, amount: Fen) {
         let historic = amount.min(self.historic());
         self.imported =
-            self.imported.map(|imported| excess(imported, historic)).filter(|left| !left.is_zero());
-        self.historic_until = excess(self.historic_until, historic);
+            self.imported.map(|imported| imported.saturating_sub(historic)).filter(|left| !left.is_zero());
+        self.historic_until = self.historic_until.saturating_sub(historic);
         self.release(amount);
     }
 
@@ -422,7 +421,7 @@ impl RelationRecord {
 
     /// The amount by which the limit can still grow without an overflow.
     pub(crate) fn headroom(&self) -> Fen {
-        excess(Fen::MAX, self.limit)
+        Fen::MAX.saturating_sub(self.limit)
     }
 
     /// Spends unused quota.
@@ -473,7 +472,7 @@ impl RelationRecord {
     /// Removes held quota. The money belongs to the donor again.
     pub(crate) fn drop_held(&mut self, amount: Fen) {
         self.held = self.held.checked_sub(amount).expect("held is the sum of the legs held");
-        self.historic_until = excess(self.historic_until, amount);
+        self.historic_until = self.historic_until.saturating_sub(amount);
         self.reduce_limit(amount);
     }
 }

@@ -1,11 +1,13 @@
 //! The revisions of bills (rule `bill-revision`). Their money is in the records of payments and refunds.
 
-use super::{Payee, PaymentNo, RefundNo, RefundRecord, Spent, State};
+use super::{Payee, PaymentNo, PersonNo, RefundNo, RefundRecord, Spent, State};
 use crate::codec;
-use crate::id::{Institution, Province, Reference};
+use crate::decision::Skipped;
+use crate::id::{Institution, Position, Province, Reference};
 use crate::level;
 use crate::limits::MAX_REFUNDS_EXAMINED;
 use crate::money::Fen;
+use alloc::vec::Vec;
 use core::iter::successors;
 use serde::{Deserialize, Serialize};
 
@@ -32,6 +34,19 @@ pub struct RevisionRecord {
     pub replaced: Option<Recoveries>,
 }
 
+/// The reasons why a revision that has asked for more aid has moved no money. Otherwise its payment has them.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Shortfall {
+    /// The number of the revision.
+    pub revision: u32,
+    /// Its position.
+    pub position: Position,
+    /// The patient.
+    pub beneficiary: PersonNo,
+    /// The relations that its payment would have skipped, and then the quotas that it would have used up.
+    pub skipped: Vec<Skipped>,
+}
+
 /// What agencies have taken back of a bill (rule `correction-recovery`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Recoveries {
@@ -50,13 +65,17 @@ pub(crate) struct BillAid {
     /// What the donors are paying.
     pub net: Fen,
     pub recoveries: Option<Recoveries>,
+    /// The part of the recoveries that was withdrawn. The area pays it, and the donors do not.
+    pub withdrawn: Fen,
 }
 
 impl BillAid {
     /// What the donors would pay if a revision stated this amount.
     pub(crate) fn net_of(&self, amount: Fen) -> Fen {
         let Some(Recoveries { sum, ceiling }) = self.recoveries else { return amount };
-        amount.min(ceiling).checked_sub(sum).unwrap_or_default()
+        // A lower amount takes the area's debt first.
+        let standing = sum.saturating_sub(self.withdrawn);
+        amount.saturating_sub(standing).min(ceiling.saturating_sub(sum))
     }
 }
 
@@ -77,15 +96,24 @@ impl State {
 
     /// The aid of a bill. Recoveries count from `level::RECOVERIES_ARE_DEDUCTED` on.
     pub(crate) fn bill_aid(&self, issuer: Issuer, bill: Reference) -> BillAid {
-        let last = self.payment_of_bill(issuer, bill);
-        let revision = self.revisions.get((issuer, bill));
+        self.aid_of(self.payment_of_bill(issuer, bill), self.revisions.get((issuer, bill)))
+    }
+
+    /// The aid of a bill with this last payment and this highest revision.
+    pub(crate) fn aid_of(&self, last: Option<PaymentNo>, revision: Option<&RevisionRecord>) -> BillAid {
         let net = last.map_or(Fen::ZERO, |last| self.payments[last].standing_aid());
         let recoveries = last
             .filter(|_| self.rule_level() >= level::RECOVERIES_ARE_DEDUCTED)
             .and_then(|last| self.recoveries(last, revision.and_then(|revision| revision.replaced)));
         let gross = plus(net, recoveries.map_or(Fen::ZERO, |recoveries| recoveries.sum));
-        let stated = revision.filter(|_| net.is_zero()).map_or(gross, |revision| gross.min(revision.amount));
-        BillAid { last, stated, net, recoveries }
+        let debt = last.and_then(|last| self.debts.get(last));
+        let stated = match (revision, debt) {
+            (Some(revision), Some(debt)) => gross.min(revision.amount).saturating_sub(debt.refunded).max(net),
+            (None, Some(debt)) => gross.saturating_sub(debt.refunded).max(net),
+            (Some(revision), None) if net.is_zero() => gross.min(revision.amount),
+            _ => gross,
+        };
+        BillAid { last, stated, net, recoveries, withdrawn: debt.map_or(Fen::ZERO, |debt| debt.withdrawn) }
     }
 
     /// The recoveries of a bill's last payment, with those of the ones that it has `replaced`.
@@ -117,6 +145,14 @@ impl State {
     /// The highest revision of a payment's bill.
     pub(crate) fn revision_of(&self, payment: PaymentNo) -> Option<&RevisionRecord> {
         self.revisions.get(self.bill_of(payment)?)
+    }
+
+    /// The payment that carries the recoveries of this one: itself, or the last of those with which revisions have replaced it.
+    pub(crate) fn carrier_of(&self, payment: PaymentNo) -> PaymentNo {
+        let revision = self
+            .revision_of(payment)
+            .filter(|revision| revision.replaced.is_some() && !self.is_taken_back(payment));
+        revision.and_then(|revision| revision.payment).unwrap_or(payment)
     }
 
     /// The last payment of a bill, whichever transaction has made it or brought it back.

@@ -70,6 +70,9 @@ pub(super) static TABLE_SPECS: &[TableSpec] = &[
     table(51, level::CATCH_UP, &Field(|s| &s.lost_bills, |s| &mut s.lost_bills)),
     table(52, level::TARIFFS_BIND, &Field(|s| &s.further_premiums, |s| &mut s.further_premiums)),
     table(53, level::EXPORT_TABLES, &Field(|s| &s.export_reports, |s| &mut s.export_reports)),
+    table(54, level::WITHDRAWALS, &Field(|s| &s.debts, |s| &mut s.debts)),
+    table(55, level::WITHDRAWALS, &Field(|s| &s.debt_changes, |s| &mut s.debt_changes)),
+    table(56, level::REVISION_REASONS, &Field(|s| &s.shortfalls, |s| &mut s.shortfalls)),
 ];
 
 // The numbers of the tables whose records are in indexes.

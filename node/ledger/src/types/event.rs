@@ -497,6 +497,8 @@ pub enum Event {
         #[serde(with = "codec::later")]
         recovered: Option<Fen>,
     },
+    /// What the area that was paid owes the institution for the withdrawn recoveries of a bill.
+    DebtSet { payment: PaymentId, debt: Fen },
 }
 
 /// Money that stays frozen, because a refund may still be undone (rule `retention-time`).

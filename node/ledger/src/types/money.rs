@@ -57,6 +57,11 @@ impl Fen {
         }
     }
 
+    /// The part above another amount, or zero.
+    pub const fn saturating_sub(self, other: Fen) -> Fen {
+        Fen(self.0.saturating_sub(other.0))
+    }
+
     /// The smaller of two amounts.
     pub fn min(self, other: Fen) -> Fen {
         Ord::min(self, other)

@@ -312,6 +312,8 @@ refusals! {
     HoldExceeded = 622,
     /// The settlement cannot exist, because the log has not reached the position in its id.
     PaymentUnknown = 606,
+    /// No recovery has this id.
+    RecoveryUnknown = 644,
     /// The institution has no payment with this reference.
     ReferenceUnknown = 631,
     /// Several payments have this reference, and the caller may mean any of them.

@@ -107,6 +107,22 @@ impl pb::query_server::Query for QueryService {
         query.answer(asked, |call, request| async move { call.get_bill(request).await }).await
     }
 
+    async fn list_bills(
+        &self,
+        asked: Request<pb::ListBillsRequest>,
+    ) -> Answered<Response<pb::ListBillsResponse>> {
+        let query = OpenQuery::new(&self.shared, Viewer::of(&asked)?);
+        query.answer(asked, |call, request| async move { call.list_bills(request).await }).await
+    }
+
+    async fn list_lowered_bills(
+        &self,
+        asked: Request<pb::ListLoweredBillsRequest>,
+    ) -> Answered<Response<pb::ListLoweredBillsResponse>> {
+        let query = OpenQuery::new(&self.shared, Viewer::of(&asked)?);
+        query.answer(asked, |call, request| async move { call.list_lowered_bills(request).await }).await
+    }
+
     async fn list_payments(
         &self,
         asked: Request<pb::ListPaymentsRequest>,

@@ -4,8 +4,8 @@ use super::{Answered, QueryCall, invalid_field, not_found};
 use crate::health::admin_log::LookKind;
 use crate::service::authorization::Parties;
 use crate::service::redaction::{Bill, Disclosure};
-use ::ledger::query::sources::{Obstacle, obstacles};
-use ::ledger::query::{bill, catch_up, history, movements};
+use ::ledger::query::sources::{self, Obstacle};
+use ::ledger::query::{bill, bills, catch_up, history, movements};
 use ::ledger::state::{Issuer, PaymentNo, RefundNo, Spent};
 use ::ledger::{Caller, Fen, Institution, Reference, State};
 use proto::status;
@@ -128,7 +128,12 @@ impl QueryCall<'_> {
         let payments: Vec<_> =
             found.payments.iter().map(|payment| self.issuers_view(&state, *payment)).collect();
         payments.iter().for_each(|payment| self.note_payment(payment));
+        let row = found.payments.first().map(|last| bills::row(&state, *last));
         let bill = pb::BillRecord {
+            obstacles: row.map_or_else(Vec::new, |row| {
+                self.visible_obstacles(&state, row.payment, bills::obstacles(&state, &row))
+            }),
+            debt: wire::format_yuan(row.map_or(Fen::ZERO, |row| row.debt)),
             revision: found.revision,
             aid: wire::format_yuan(found.aid),
             recovered: wire::format_yuan(found.recovered),
@@ -177,7 +182,7 @@ impl QueryCall<'_> {
         let refunds_missing = !refunds_are_complete(state, payment, &refunds);
 
         let whole = pb::Payment {
-            obstacles: self.obstacles(state, payment),
+            obstacles: self.visible_obstacles(state, payment, sources::obstacles(state, payment)),
             ..wire::payment_to_proto(state, payment)
         };
         let oldest_first = refunds.iter().rev().copied();
@@ -194,8 +199,13 @@ impl QueryCall<'_> {
     }
 
     /// The reasons for a payment's cash. An institution learns only those that its result names.
-    fn obstacles(&self, state: &State, payment: PaymentNo) -> Vec<pb::Obstacle> {
-        let visible = obstacles(state, payment).into_iter().filter_map(|(relation, obstacle)| {
+    pub fn visible_obstacles(
+        &self,
+        state: &State,
+        payment: PaymentNo,
+        reasons: Vec<sources::Reason>,
+    ) -> Vec<pb::Obstacle> {
+        let visible = reasons.into_iter().filter_map(|(relation, obstacle)| {
             let message = wire::obstacle_to_proto(state, relation, obstacle);
             let is_visible = match relation {
                 Some(relation) => self.viewer.may_see(state, relation),

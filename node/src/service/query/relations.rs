@@ -3,7 +3,7 @@
 use super::pagination::{make_token, page_rows, read_token, truncate_page};
 use super::{Answered, NO_SUCH_PERSON, QueryCall, invalid_field, not_found};
 use ::ledger::query::history::{ended_as_beneficiary, ended_as_donor};
-use ::ledger::query::relations::{given, proposed};
+use ::ledger::query::relations::{given, money, proposed};
 use ::ledger::state::{CaseState, PersonNo, RelationNo, State};
 use ::ledger::{Fen, Person, RelationId};
 use proto::status;
@@ -32,6 +32,19 @@ struct Listed {
 }
 
 impl QueryCall<'_> {
+    pub async fn get_relation(&self, request: pb::GetRelationRequest) -> Answered<pb::GetRelationResponse> {
+        let id = wire::relation_from_proto("relation", &request.relation).map_err(invalid_field)?;
+        let (state, header) = self.read_state(request.consistency).await?;
+        let relation = state.relations.find(id).filter(|relation| self.authorize_read(&state, *relation));
+        let relation = relation
+            .ok_or_else(|| not_found("there is no such relation, or this certificate may not see it"))?;
+        Ok(pb::GetRelationResponse {
+            header,
+            relation: Some(wire::relation_to_proto(&state, relation)),
+            money: Some(wire::relation_money_to_proto(money(&state, relation))),
+        })
+    }
+
     pub async fn get_balances(&self, request: pb::GetBalancesRequest) -> Answered<pb::GetBalancesResponse> {
         let person = wire::person_from_proto("person", &request.person).map_err(invalid_field)?;
         let (state, header) = self.read_state(request.consistency).await?;

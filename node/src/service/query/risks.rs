@@ -5,9 +5,9 @@ mod aid;
 use super::pagination::{make_token, page_rows, read_token};
 use super::{Answered, QueryCall, invalid_field};
 use crate::service::authorization::Parties;
-use ::ledger::Position;
 use ::ledger::query::movements::position_range;
 use ::ledger::state::Selection;
+use ::ledger::{Position, State};
 use proto::status;
 use proto::v1::{self as pb, Reason};
 use std::ops::Range;
@@ -20,27 +20,32 @@ const STEPS_PER_PAGE: usize = 128;
 impl QueryCall<'_> {
     pub async fn list_aid(&self, request: pb::ListAidRequest) -> Answered<pb::ListAidResponse> {
         let filter = format!("the aid of {}", request.month);
-        let month = wire::month_from_proto("month", &request.month).map_err(invalid_field)?;
-        if !self.viewer.identity().sees_senders() {
-            return Err(status::status(Reason::CallerNotYours, "risks are shown to agencies and auditors"));
-        }
         let next = read_token::<Position>(&filter, &request.page_token)?.unwrap_or_default();
-        let (mut left, selection, header) = {
+        let ((selection, positions), header) = {
             let (state, header) = self.read_state(request.consistency).await?;
-            let applied = Position::first_of(header.map_or(0, |header| header.index) + 1);
-            let positions =
-                position_range(&state, month).map(|(begin, end)| begin.max(next)..end.min(applied));
-            let selection = match self.viewer.identity().reads_everything() {
-                true => Selection::All,
-                false => state.select_areas(|area| self.viewer.is_party(&state, &Parties::area(area))),
-            };
-            (positions.unwrap_or_default(), selection, header)
+            (self.supervised(&state, &request.month)?, header)
         };
+        let applied = Position::first_of(header.map_or(0, |header| header.index) + 1);
+        let mut left = positions.start.max(next)..positions.end.min(applied);
         self.note_access(&filter);
 
         let parts = self.scan_aid(&selection, &mut left, page_rows(request.page_size)).await?;
         let next_page_token = if left.is_empty() { String::new() } else { make_token(&filter, &left.start) };
         Ok(pb::ListAidResponse { header, parts, next_page_token })
+    }
+
+    /// The records of the areas that the viewer supervises, and the positions of a month.
+    pub fn supervised(&self, state: &State, month: &str) -> Answered<(Selection, Range<Position>)> {
+        let month = wire::month_from_proto("month", month).map_err(invalid_field)?;
+        if !self.viewer.identity().sees_senders() {
+            return Err(status::status(Reason::CallerNotYours, "risks are shown to agencies and auditors"));
+        }
+        let selection = match self.viewer.identity().reads_everything() {
+            true => Selection::All,
+            false => state.select_areas(|area| self.viewer.is_party(state, &Parties::area(area))),
+        };
+        let (begin, end) = position_range(state, month).unwrap_or_default();
+        Ok((selection, begin..end))
     }
 
     /// Returns the rows of the next payments, and takes their positions out of those that are left.

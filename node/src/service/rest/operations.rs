@@ -24,7 +24,7 @@ const TAGS: &[Tag] = &[
         name: "Persons",
         description: "The records of a person: relatives, quotas, applications and history.",
         operations: "GetPerson GetBalances GetSpendable ListRelations GetRelation ListApplications GetApplication \
-            ListGrants ListPayments ListBookings GetOffer GetCase FindEnrolled CheckDonors",
+            ListGrants ListBills ListPayments ListBookings GetOffer GetCase FindEnrolled CheckDonors",
     },
     Tag {
         name: "Payments",
@@ -56,7 +56,7 @@ const TAGS: &[Tag] = &[
     Tag {
         name: "Audit",
         description: "Proofs and senders of decisions.",
-        operations: "Prove GetHead GetDecision ListDecisions ListAid",
+        operations: "Prove GetHead GetDecision ListDecisions ListAid ListLoweredBills",
     },
     Tag {
         name: "Cluster",

@@ -150,6 +150,9 @@ pub fn call_from_proto(call: &PbCall) -> Result<Call, BadField> {
         PbCall::ReportLostBill(message) => {
             ("report_lost_bill", Read::read(message).map(Call::ReportLostBill))
         }
+        PbCall::WithdrawRecovery(message) => {
+            ("withdraw_recovery", Read::read(message).map(Call::WithdrawRecovery))
+        }
     };
     result.map_err(|error| error.within(name))
 }
@@ -243,6 +246,7 @@ pub fn call_to_proto(call: &Call) -> PbCall {
         Call::SetPersonKeys(verb) => PbCall::SetPersonKeys(verb.write()),
         Call::ReportCaughtUp(verb) => PbCall::ReportCaughtUp(verb.write()),
         Call::ReportLostBill(verb) => PbCall::ReportLostBill(verb.write()),
+        Call::WithdrawRecovery(verb) => PbCall::WithdrawRecovery(verb.write()),
     }
 }
 
@@ -319,6 +323,7 @@ conversions! {
     SetPersonKeys { fingerprints }
     ReportCaughtUp { province, withdrawn }
     ReportLostBill { bill }
+    WithdrawRecovery { recovery, file }
 }
 
 /// A random call of each verb.
@@ -411,5 +416,6 @@ pub fn random_calls(source: &mut RandomSource) -> Vec<Call> {
         Call::SetPersonKeys(Random::random(source)),
         Call::ReportCaughtUp(Random::random(source)),
         Call::ReportLostBill(Random::random(source)),
+        Call::WithdrawRecovery(Random::random(source)),
     ]
 }

@@ -473,6 +473,9 @@ pub fn kind(event: &Event) -> Kind {
             aid: aid.write(),
             recovered: recovered.write(),
         }),
+        Event::DebtSet { payment, debt } => {
+            Kind::DebtSet(pb::DebtSet { payment: payment.write(), debt: debt.write() })
+        }
     }
 }
 
@@ -829,5 +832,6 @@ pub fn random_events(source: &mut RandomSource) -> Vec<Event> {
             aid: Random::random(source),
             recovered: Random::random(source),
         },
+        Event::DebtSet { payment: Random::random(source), debt: Random::random(source) },
     ]
 }

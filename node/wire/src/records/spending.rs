@@ -141,6 +141,7 @@ pub fn refund_to_proto(state: &State, refund: RefundNo) -> pb::RefundRecord {
         undone: record.undone,
         recovered_by: record.recovery.as_ref().map(|recovery| caller_to_proto(recovery.by)),
         file: record.recovery.as_ref().map(|recovery| recovery.file).write(),
+        withdrawal: record.recovery.as_ref().and_then(|recovery| recovery.withdrawn).write(),
         partial: false,
     }
 }

@@ -34,6 +34,27 @@ impl Client {
         Pages { client: self.clone(), question, ended: false }
     }
 
+    /// The bills of a person as they stand, one row for each, the newest first: those of a patient, or those of others that a donor has paid.
+    pub fn bills(&self, person: impl Into<String>, side: pb::Side) -> Pages<pb::ListBillsRequest> {
+        let question = pb::ListBillsRequest {
+            person: person.into(),
+            side: side.into(),
+            consistency: self.consistency.into(),
+            ..Default::default()
+        };
+        Pages { client: self.clone(), question, ended: false }
+    }
+
+    /// The bills that were recovered in a month and have been lowered or cancelled since, each with the patient's later bills at that institution. A new bill may be for the same treatment. An agency gets those of the institutions in its areas.
+    pub fn lowered_bills(&self, month: impl Into<String>) -> Pages<pb::ListLoweredBillsRequest> {
+        let question = pb::ListLoweredBillsRequest {
+            month: month.into(),
+            consistency: self.consistency.into(),
+            ..Default::default()
+        };
+        Pages { client: self.clone(), question, ended: false }
+    }
+
     /// The payments of a person, the newest first (消费记录): those for a beneficiary, or those of others with a donor's money.
     pub fn payments(&self, person: impl Into<String>, side: pb::Side) -> Pages<pb::ListPaymentsRequest> {
         let question = pb::ListPaymentsRequest {
@@ -179,6 +200,50 @@ impl PagedQuestion for pb::ListRelationsRequest {
     ) -> Result<Page<Self::Row>, tonic::Status> {
         let answer = querying(channel).list_relations(client.request(self, limit)).await?.into_inner();
         Ok((answer.header, answer.relations, answer.next_page_token))
+    }
+}
+
+impl PagedQuestion for pb::ListBillsRequest {
+    type Row = pb::BillRow;
+
+    fn size(&mut self, rows: u32) {
+        self.page_size = rows;
+    }
+
+    fn turn(&mut self, token: String) {
+        self.page_token = token;
+    }
+
+    async fn ask(
+        self,
+        client: &Client,
+        channel: Channel,
+        limit: Duration,
+    ) -> Result<Page<Self::Row>, tonic::Status> {
+        let answer = querying(channel).list_bills(client.request(self, limit)).await?.into_inner();
+        Ok((answer.header, answer.bills, answer.next_page_token))
+    }
+}
+
+impl PagedQuestion for pb::ListLoweredBillsRequest {
+    type Row = pb::LoweredBill;
+
+    fn size(&mut self, rows: u32) {
+        self.page_size = rows;
+    }
+
+    fn turn(&mut self, token: String) {
+        self.page_token = token;
+    }
+
+    async fn ask(
+        self,
+        client: &Client,
+        channel: Channel,
+        limit: Duration,
+    ) -> Result<Page<Self::Row>, tonic::Status> {
+        let answer = querying(channel).list_lowered_bills(client.request(self, limit)).await?.into_inner();
+        Ok((answer.header, answer.lowered, answer.next_page_token))
     }
 }
 

@@ -1,0 +1,76 @@
+//! The payee's agency withdraws a recovery, as after an appeal (rule `correction-withdrawal`).
+
+use super::undo_refund::{Undoing, undo_refund};
+use super::{RuleResult, Verb, debt, ensure, insures_now, is_agency};
+use crate::command::Caller;
+use crate::decision::{Event, Events, Refusal};
+use crate::id::{FileNumber, PaymentId, RefundId};
+use crate::level;
+use crate::money::Fen;
+use crate::state::{DebtRecord, Payee, PaymentNo, State};
+use serde::{Deserialize, Serialize};
+
+/// The area that was paid, or its province, withdraws a recovery of any age. That reverses it if the money can still be taken.
+/// Otherwise the donors keep the money, and the area owes it to the institution. A premium is billed anew instead.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WithdrawRecovery {
+    /// The refund that the recovery has made.
+    pub recovery: RefundId,
+    /// The case number.
+    pub file: FileNumber,
+}
+
+impl Verb for WithdrawRecovery {
+    fn permits(&self, caller: &Caller) -> bool {
+        is_agency(caller)
+    }
+
+    fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
+        // The id of a payment is an easy mistake, and its own area may learn that.
+        let paid = state.refunds.get(self.recovery).map(|refund| &state.payments[refund.payment]);
+        let paid = paid.or_else(|| state.payments.get(PaymentId(self.recovery.0)));
+        paid.map_or(state.is_in_future(self.recovery.0), |paid| insures_now(state, caller, paid.area))
+    }
+
+    fn level(&self) -> u16 {
+        level::WITHDRAWALS
+    }
+
+    fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
+        let number = state.refunds.find(self.recovery).ok_or(Refusal::RecoveryUnknown)?;
+        let refund = &state.refunds[number];
+        let recovery = *refund.recovery.as_deref().ok_or(Refusal::RecoveryUnknown)?;
+        ensure(!refund.undone && recovery.withdrawn.is_none(), Refusal::StatusUnchanged)?;
+        let (payment, amount) = (refund.payment, refund.without_cash());
+        let last = state.carrier_of(payment);
+
+        // An undoing refuses before its first change.
+        let undone = match state.is_taken_back(payment) {
+            true => Err(Refusal::ReversalImpossible),
+            false => undo_refund(state, caller, number, Undoing::Reversal),
+        };
+        let mut events = match (undone, state.payments[payment].payee) {
+            (Ok(events), _) => events,
+            (Err(refusal), Payee::Premium(..)) => return Err(refusal),
+            (Err(_), Payee::Institution(..)) => {
+                self.owe(state, last, amount);
+                Events::new()
+            }
+        };
+
+        if let Some(recovery) = &mut state.refunds[number].recovery {
+            recovery.withdrawn = Some(self.file);
+        }
+        events.push(Event::DebtSet { payment: state.payments.key(last), debt: debt::update(state, last) });
+        Ok(events)
+    }
+}
+
+impl WithdrawRecovery {
+    fn owe(&self, state: &mut State, payment: PaymentNo, amount: Fen) {
+        let none = DebtRecord { withdrawn: Fen::ZERO, refunded: Fen::ZERO, owed: Fen::ZERO, file: self.file };
+        let debt = state.debts.get(payment).copied().unwrap_or(none);
+        let withdrawn = debt.withdrawn.checked_add(amount).unwrap_or(Fen::MAX);
+        state.debts.set(payment, DebtRecord { withdrawn, file: self.file, ..debt });
+    }
+}

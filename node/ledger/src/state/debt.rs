@@ -1,0 +1,53 @@
+//! What areas owe institutions for recoveries that they have withdrawn, and could not reverse (rule `correction-withdrawal`).
+
+use super::{PaymentNo, State};
+use crate::id::FileNumber;
+use crate::money::Fen;
+use crate::stamp::Stamp;
+use serde::{Deserialize, Serialize};
+
+/// The debt for one bill. It is kept with the bill's last payment.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DebtRecord {
+    /// The money of accounts in the withdrawn recoveries.
+    pub withdrawn: Fen,
+    /// What the institution's refunds have taken of the debt, since its last revision.
+    pub refunded: Fen,
+    /// The debt.
+    pub owed: Fen,
+    /// The case number of the last withdrawal.
+    pub file: FileNumber,
+}
+
+/// A change of a debt, which counts in its month.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DebtChange {
+    /// The bill's last payment.
+    pub payment: PaymentNo,
+    /// Ledger time.
+    pub at: Stamp,
+    /// The debt before.
+    pub from: Fen,
+    /// The debt afterwards.
+    pub to: Fen,
+    /// The case number of the last withdrawal.
+    pub file: FileNumber,
+}
+
+impl State {
+    /// The debt for the bill whose last payment this is.
+    pub fn debt_of(&self, payment: PaymentNo) -> Fen {
+        self.debts.get(payment).map_or(Fen::ZERO, |debt| debt.owed)
+    }
+
+    /// True if the institution has cancelled a payment, or has refunded all that the recoveries had left of it. A revision that
+    /// has done the latter may still state an amount.
+    pub(crate) fn is_taken_back(&self, payment: PaymentNo) -> bool {
+        let record = &self.payments[payment];
+        let is_refunded = || {
+            let last = self.standing_refunds(payment).next();
+            record.unrefunded().is_zero() && last.is_none_or(|last| self.refunds[last].recovery.is_none())
+        };
+        record.is_cancelled() || record.reversed || self.revision_of(payment).is_none() && is_refunded()
+    }
+}
