@@ -12833,10 +12833,10 @@ pub mod query_client {
         missing_docs,
         clippy::wildcard_imports,
         clippy::let_unit_value,
-        clippy::double_must_use
+        clippy::double_must_use,
     )]
-    use tonic::codegen::http::Uri;
     use tonic::codegen::*;
+    use tonic::codegen::http::Uri;
     /// Reads the ledger. Any node answers from its own copy. A record that is missing, or that the caller
     /// may not see, fails with NOT_FOUND. If the node does not reach an `at_least` index in time, the call
     /// fails with UNAVAILABLE and the reason INDEX_NOT_REACHED. No answer has personal data except for
@@ -12871,18 +12871,22 @@ pub mod query_client {
             let inner = tonic::client::Grpc::with_origin(inner, origin);
             Self { inner }
         }
-        pub fn with_interceptor<F>(inner: T, interceptor: F) -> QueryClient<InterceptedService<T, F>>
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> QueryClient<InterceptedService<T, F>>
         where
             F: tonic::service::Interceptor,
             T::ResponseBody: Default,
             T: tonic::codegen::Service<
-                    http::Request<tonic::body::Body>,
-                    Response = http::Response<
-                        <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
-                    >,
+                http::Request<tonic::body::Body>,
+                Response = http::Response<
+                    <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
                 >,
-            <T as tonic::codegen::Service<http::Request<tonic::body::Body>>>::Error:
-                Into<StdError> + std::marker::Send + std::marker::Sync,
+            >,
+            <T as tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+            >>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
         {
             QueryClient::new(InterceptedService::new(inner, interceptor))
         }
@@ -12921,13 +12925,22 @@ pub mod query_client {
         pub async fn get_person(
             &mut self,
             request: impl tonic::IntoRequest<super::GetPersonRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetPersonResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetPersonResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetPerson");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/GetPerson",
+            );
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetPerson"));
             self.inner.unary(req, path, codec).await
@@ -12936,15 +12949,25 @@ pub mod query_client {
         pub async fn get_balances(
             &mut self,
             request: impl tonic::IntoRequest<super::GetBalancesRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetBalancesResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetBalancesResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetBalances");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/GetBalances",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetBalances"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "GetBalances"));
             self.inner.unary(req, path, codec).await
         }
         /// The money that would pay a person's bill now, from each source, and the obstacles of the sources
@@ -12952,45 +12975,75 @@ pub mod query_client {
         pub async fn get_spendable(
             &mut self,
             request: impl tonic::IntoRequest<super::GetSpendableRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetSpendableResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetSpendableResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetSpendable");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/GetSpendable",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetSpendable"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "GetSpendable"));
             self.inner.unary(req, path, codec).await
         }
         /// The credits with a reference, the fundings and the debits of a person's account, the newest first.
         pub async fn list_bookings(
             &mut self,
             request: impl tonic::IntoRequest<super::ListBookingsRequest>,
-        ) -> std::result::Result<tonic::Response<super::ListBookingsResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::ListBookingsResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/ListBookings");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/ListBookings",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "ListBookings"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "ListBookings"));
             self.inner.unary(req, path, codec).await
         }
         /// The applications for quota (共济申请) of a donor, the newest first.
         pub async fn list_applications(
             &mut self,
             request: impl tonic::IntoRequest<super::ListApplicationsRequest>,
-        ) -> std::result::Result<tonic::Response<super::ListApplicationsResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::ListApplicationsResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/ListApplications");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/ListApplications",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "ListApplications"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "ListApplications"));
             self.inner.unary(req, path, codec).await
         }
         /// The accounts that an area or a province keeps, as of one log index, in the order in which their
@@ -13006,11 +13059,18 @@ pub mod query_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/ListAccounts");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/ListAccounts",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "ListAccounts"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "ListAccounts"));
             self.inner.server_streaming(req, path, codec).await
         }
         /// What the own book of a province must show for each account, as of one log index. The list has every
@@ -13026,11 +13086,18 @@ pub mod query_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/ListBookAccounts");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/ListBookAccounts",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "ListBookAccounts"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "ListBookAccounts"));
             self.inner.server_streaming(req, path, codec).await
         }
         /// The credit, funding or debit that has used a reference in an area. For that area, and for those
@@ -13038,60 +13105,100 @@ pub mod query_client {
         pub async fn get_booking(
             &mut self,
             request: impl tonic::IntoRequest<super::GetBookingRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetBookingResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetBookingResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetBooking");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/GetBooking",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetBooking"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "GetBooking"));
             self.inner.unary(req, path, codec).await
         }
         /// A relation with its quota.
         pub async fn get_relation(
             &mut self,
             request: impl tonic::IntoRequest<super::GetRelationRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetRelationResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetRelationResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetRelation");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/GetRelation",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetRelation"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "GetRelation"));
             self.inner.unary(req, path, codec).await
         }
         /// The relations of a person, as donor or as beneficiary.
         pub async fn list_relations(
             &mut self,
             request: impl tonic::IntoRequest<super::ListRelationsRequest>,
-        ) -> std::result::Result<tonic::Response<super::ListRelationsResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::ListRelationsResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/ListRelations");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/ListRelations",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "ListRelations"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "ListRelations"));
             self.inner.unary(req, path, codec).await
         }
         /// A settlement with its payments and refunds.
         pub async fn get_payment(
             &mut self,
             request: impl tonic::IntoRequest<super::GetPaymentRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetPaymentResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetPaymentResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetPayment");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/GetPayment",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetPayment"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "GetPayment"));
             self.inner.unary(req, path, codec).await
         }
         /// The payments of an institution with a reference, the newest first, and the last payment of the bill
@@ -13100,15 +13207,25 @@ pub mod query_client {
         pub async fn find_payment(
             &mut self,
             request: impl tonic::IntoRequest<super::FindPaymentRequest>,
-        ) -> std::result::Result<tonic::Response<super::FindPaymentResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::FindPaymentResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/FindPayment");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/FindPayment",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "FindPayment"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "FindPayment"));
             self.inner.unary(req, path, codec).await
         }
         /// A bill with its last revision, its aid, and the payments behind it. It is shown to those who read for
@@ -13116,11 +13233,18 @@ pub mod query_client {
         pub async fn get_bill(
             &mut self,
             request: impl tonic::IntoRequest<super::GetBillRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetBillResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetBillResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetBill");
             let mut req = request.into_request();
@@ -13132,13 +13256,22 @@ pub mod query_client {
         pub async fn list_bills(
             &mut self,
             request: impl tonic::IntoRequest<super::ListBillsRequest>,
-        ) -> std::result::Result<tonic::Response<super::ListBillsResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::ListBillsResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/ListBills");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/ListBills",
+            );
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "ListBills"));
             self.inner.unary(req, path, codec).await
@@ -13148,15 +13281,25 @@ pub mod query_client {
         pub async fn list_lowered_bills(
             &mut self,
             request: impl tonic::IntoRequest<super::ListLoweredBillsRequest>,
-        ) -> std::result::Result<tonic::Response<super::ListLoweredBillsResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::ListLoweredBillsResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/ListLoweredBills");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/ListLoweredBills",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "ListLoweredBills"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "ListLoweredBills"));
             self.inner.unary(req, path, codec).await
         }
         /// The payments of a person, the newest first (消费记录): those for a beneficiary, or those of others
@@ -13164,45 +13307,75 @@ pub mod query_client {
         pub async fn list_payments(
             &mut self,
             request: impl tonic::IntoRequest<super::ListPaymentsRequest>,
-        ) -> std::result::Result<tonic::Response<super::ListPaymentsResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::ListPaymentsResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/ListPayments");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/ListPayments",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "ListPayments"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "ListPayments"));
             self.inner.unary(req, path, codec).await
         }
         /// The money that a donor added to quotas, the newest first (共济记录).
         pub async fn list_grants(
             &mut self,
             request: impl tonic::IntoRequest<super::ListGrantsRequest>,
-        ) -> std::result::Result<tonic::Response<super::ListGrantsResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::ListGrantsResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/ListGrants");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/ListGrants",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "ListGrants"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "ListGrants"));
             self.inner.unary(req, path, codec).await
         }
         /// The obligations between areas for a month.
         pub async fn list_obligations(
             &mut self,
             request: impl tonic::IntoRequest<super::ListObligationsRequest>,
-        ) -> std::result::Result<tonic::Response<super::ListObligationsResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::ListObligationsResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/ListObligations");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/ListObligations",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "ListObligations"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "ListObligations"));
             self.inner.unary(req, path, codec).await
         }
         /// The movements behind the obligations of a month (清算明细). Each row is a part of a transaction
@@ -13210,58 +13383,97 @@ pub mod query_client {
         pub async fn list_movements(
             &mut self,
             request: impl tonic::IntoRequest<super::ListMovementsRequest>,
-        ) -> std::result::Result<tonic::Response<super::ListMovementsResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::ListMovementsResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/ListMovements");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/ListMovements",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "ListMovements"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "ListMovements"));
             self.inner.unary(req, path, codec).await
         }
         /// A designated institution.
         pub async fn get_institution(
             &mut self,
             request: impl tonic::IntoRequest<super::GetInstitutionRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetInstitutionResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetInstitutionResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetInstitution");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/GetInstitution",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetInstitution"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "GetInstitution"));
             self.inner.unary(req, path, codec).await
         }
         /// The designated institutions of a province, in the order of their registration.
         pub async fn list_institutions(
             &mut self,
             request: impl tonic::IntoRequest<super::ListInstitutionsRequest>,
-        ) -> std::result::Result<tonic::Response<super::ListInstitutionsResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::ListInstitutionsResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/ListInstitutions");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/ListInstitutions",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "ListInstitutions"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "ListInstitutions"));
             self.inner.unary(req, path, codec).await
         }
         /// The policy: current, past and future versions.
         pub async fn get_policy(
             &mut self,
             request: impl tonic::IntoRequest<super::GetPolicyRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetPolicyResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetPolicyResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetPolicy");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/GetPolicy",
+            );
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetPolicy"));
             self.inner.unary(req, path, codec).await
@@ -13270,26 +13482,43 @@ pub mod query_client {
         pub async fn get_province(
             &mut self,
             request: impl tonic::IntoRequest<super::GetProvinceRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetProvinceResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetProvinceResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetProvince");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/GetProvince",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetProvince"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "GetProvince"));
             self.inner.unary(req, path, codec).await
         }
         /// A pooling area with the dates from which it is open, and its terms for quotas.
         pub async fn get_area(
             &mut self,
             request: impl tonic::IntoRequest<super::GetAreaRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetAreaResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetAreaResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetArea");
             let mut req = request.into_request();
@@ -13300,13 +13529,22 @@ pub mod query_client {
         pub async fn get_tariff(
             &mut self,
             request: impl tonic::IntoRequest<super::GetTariffRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetTariffResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetTariffResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetTariff");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/GetTariff",
+            );
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetTariff"));
             self.inner.unary(req, path, codec).await
@@ -13315,15 +13553,25 @@ pub mod query_client {
         pub async fn get_calendar(
             &mut self,
             request: impl tonic::IntoRequest<super::GetCalendarRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetCalendarResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetCalendarResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetCalendar");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/GetCalendar",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetCalendar"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "GetCalendar"));
             self.inner.unary(req, path, codec).await
         }
         /// An offer of a quota.
@@ -13333,11 +13581,18 @@ pub mod query_client {
         pub async fn get_offer(
             &mut self,
             request: impl tonic::IntoRequest<super::GetOfferRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetOfferResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetOfferResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetOffer");
             let mut req = request.into_request();
@@ -13348,26 +13603,43 @@ pub mod query_client {
         pub async fn get_application(
             &mut self,
             request: impl tonic::IntoRequest<super::GetApplicationRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetApplicationResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetApplicationResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetApplication");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/GetApplication",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetApplication"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "GetApplication"));
             self.inner.unary(req, path, codec).await
         }
         /// A spending hold.
         pub async fn get_hold(
             &mut self,
             request: impl tonic::IntoRequest<super::GetHoldRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetHoldResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetHoldResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetHold");
             let mut req = request.into_request();
@@ -13378,13 +13650,22 @@ pub mod query_client {
         pub async fn get_refund(
             &mut self,
             request: impl tonic::IntoRequest<super::GetRefundRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetRefundResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetRefundResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetRefund");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/GetRefund",
+            );
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetRefund"));
             self.inner.unary(req, path, codec).await
@@ -13393,11 +13674,18 @@ pub mod query_client {
         pub async fn get_case(
             &mut self,
             request: impl tonic::IntoRequest<super::GetCaseRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetCaseResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetCaseResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetCase");
             let mut req = request.into_request();
@@ -13408,13 +13696,22 @@ pub mod query_client {
         pub async fn get_period(
             &mut self,
             request: impl tonic::IntoRequest<super::GetPeriodRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetPeriodResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetPeriodResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetPeriod");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/GetPeriod",
+            );
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetPeriod"));
             self.inner.unary(req, path, codec).await
@@ -13423,15 +13720,25 @@ pub mod query_client {
         pub async fn list_clearing(
             &mut self,
             request: impl tonic::IntoRequest<super::ListClearingRequest>,
-        ) -> std::result::Result<tonic::Response<super::ListClearingResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::ListClearingResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/ListClearing");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/ListClearing",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "ListClearing"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "ListClearing"));
             self.inner.unary(req, path, codec).await
         }
         /// The clearing lines between provinces for a month, added up by pair of provinces. The amounts of
@@ -13439,16 +13746,25 @@ pub mod query_client {
         pub async fn list_province_clearing(
             &mut self,
             request: impl tonic::IntoRequest<super::ListProvinceClearingRequest>,
-        ) -> std::result::Result<tonic::Response<super::ListProvinceClearingResponse>, tonic::Status>
-        {
+        ) -> std::result::Result<
+            tonic::Response<super::ListProvinceClearingResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/ListProvinceClearing");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/ListProvinceClearing",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "ListProvinceClearing"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "ListProvinceClearing"));
             self.inner.unary(req, path, codec).await
         }
         /// The payables and receivables of all provinces for a month. The amounts of an open month are
@@ -13456,26 +13772,43 @@ pub mod query_client {
         pub async fn list_positions(
             &mut self,
             request: impl tonic::IntoRequest<super::ListPositionsRequest>,
-        ) -> std::result::Result<tonic::Response<super::ListPositionsResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::ListPositionsResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/ListPositions");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/ListPositions",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "ListPositions"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "ListPositions"));
             self.inner.unary(req, path, codec).await
         }
         /// A province's prepayment fund (预付金), with the part that a month uses.
         pub async fn get_fund(
             &mut self,
             request: impl tonic::IntoRequest<super::GetFundRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetFundResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetFundResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetFund");
             let mut req = request.into_request();
@@ -13486,15 +13819,25 @@ pub mod query_client {
         pub async fn get_statistics(
             &mut self,
             request: impl tonic::IntoRequest<super::GetStatisticsRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetStatisticsResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetStatisticsResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetStatistics");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/GetStatistics",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetStatistics"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "GetStatistics"));
             self.inner.unary(req, path, codec).await
         }
         /// The payments and refunds of a day (对账), in the order of the log. The last message has the
@@ -13509,9 +13852,15 @@ pub mod query_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/Reconcile");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/Reconcile",
+            );
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "Reconcile"));
             self.inner.server_streaming(req, path, codec).await
@@ -13520,15 +13869,25 @@ pub mod query_client {
         pub async fn get_decision(
             &mut self,
             request: impl tonic::IntoRequest<super::GetDecisionRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetDecisionResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetDecisionResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetDecision");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/GetDecision",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetDecision"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "GetDecision"));
             self.inner.unary(req, path, codec).await
         }
         /// The decisions that a certificate or a member of staff has sent, the newest first. An agency gets
@@ -13536,15 +13895,25 @@ pub mod query_client {
         pub async fn list_decisions(
             &mut self,
             request: impl tonic::IntoRequest<super::ListDecisionsRequest>,
-        ) -> std::result::Result<tonic::Response<super::ListDecisionsResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::ListDecisionsResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/ListDecisions");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/ListDecisions",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "ListDecisions"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "ListDecisions"));
             self.inner.unary(req, path, codec).await
         }
         /// The payments and refusals of the last two minutes, as far as this node has applied them, and the
@@ -13552,15 +13921,25 @@ pub mod query_client {
         pub async fn get_activity(
             &mut self,
             request: impl tonic::IntoRequest<super::GetActivityRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetActivityResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetActivityResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetActivity");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/GetActivity",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetActivity"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "GetActivity"));
             self.inner.unary(req, path, codec).await
         }
         /// Returns the result that a transaction would have now (预结算), without changing anything. The
@@ -13568,11 +13947,18 @@ pub mod query_client {
         pub async fn forecast(
             &mut self,
             request: impl tonic::IntoRequest<super::ForecastRequest>,
-        ) -> std::result::Result<tonic::Response<super::ForecastResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::ForecastResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/Forecast");
             let mut req = request.into_request();
@@ -13584,15 +13970,25 @@ pub mod query_client {
         pub async fn find_enrolled(
             &mut self,
             request: impl tonic::IntoRequest<super::FindEnrolledRequest>,
-        ) -> std::result::Result<tonic::Response<super::FindEnrolledResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::FindEnrolledResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/FindEnrolled");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/FindEnrolled",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "FindEnrolled"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "FindEnrolled"));
             self.inner.unary(req, path, codec).await
         }
         /// Tells whether relatives may pay a patient's bill. The node answers from all that it knows to be
@@ -13602,15 +13998,25 @@ pub mod query_client {
         pub async fn check_donors(
             &mut self,
             request: impl tonic::IntoRequest<super::CheckDonorsRequest>,
-        ) -> std::result::Result<tonic::Response<super::CheckDonorsResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::CheckDonorsResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/CheckDonors");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/CheckDonors",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "CheckDonors"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "CheckDonors"));
             self.inner.unary(req, path, codec).await
         }
         /// The aid that a month has paid for outpatients and at pharmacies, less refunds, in the order of the
@@ -13618,11 +14024,18 @@ pub mod query_client {
         pub async fn list_aid(
             &mut self,
             request: impl tonic::IntoRequest<super::ListAidRequest>,
-        ) -> std::result::Result<tonic::Response<super::ListAidResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::ListAidResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/ListAid");
             let mut req = request.into_request();
@@ -13633,30 +14046,50 @@ pub mod query_client {
         pub async fn get_person_keys(
             &mut self,
             request: impl tonic::IntoRequest<super::GetPersonKeysRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetPersonKeysResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetPersonKeysResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetPersonKeys");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/GetPersonKeys",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetPersonKeys"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "GetPersonKeys"));
             self.inner.unary(req, path, codec).await
         }
         /// The last restore of the ledger, and the provinces that are still catching up.
         pub async fn get_restore(
             &mut self,
             request: impl tonic::IntoRequest<super::GetRestoreRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetRestoreResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetRestoreResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Query/GetRestore");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/GetRestore",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Query", "GetRestore"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "GetRestore"));
             self.inner.unary(req, path, codec).await
         }
     }
@@ -13669,7 +14102,7 @@ pub mod query_server {
         missing_docs,
         clippy::wildcard_imports,
         clippy::let_unit_value,
-        clippy::double_must_use
+        clippy::double_must_use,
     )]
     use tonic::codegen::*;
     /// Generated trait containing gRPC methods that should be implemented for use with QueryServer.
@@ -13679,14 +14112,20 @@ pub mod query_server {
         async fn get_person(
             &self,
             request: tonic::Request<super::GetPersonRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetPersonResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetPersonResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// A person's balances: the account, the quotas given, and the quotas received.
         async fn get_balances(
             &self,
             request: tonic::Request<super::GetBalancesRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetBalancesResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetBalancesResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The money that would pay a person's bill now, from each source, and the obstacles of the sources
@@ -13694,21 +14133,30 @@ pub mod query_server {
         async fn get_spendable(
             &self,
             request: tonic::Request<super::GetSpendableRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetSpendableResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetSpendableResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The credits with a reference, the fundings and the debits of a person's account, the newest first.
         async fn list_bookings(
             &self,
             request: tonic::Request<super::ListBookingsRequest>,
-        ) -> std::result::Result<tonic::Response<super::ListBookingsResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::ListBookingsResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The applications for quota (共济申请) of a donor, the newest first.
         async fn list_applications(
             &self,
             request: tonic::Request<super::ListApplicationsRequest>,
-        ) -> std::result::Result<tonic::Response<super::ListApplicationsResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::ListApplicationsResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The accounts that an area or a province keeps, as of one log index, in the order in which their
@@ -13717,8 +14165,10 @@ pub mod query_server {
         async fn list_accounts(
             &self,
             request: tonic::Request<super::ListAccountsRequest>,
-        ) -> std::result::Result<tonic::Response<BoxStream<super::ListAccountsResponse>>, tonic::Status>
-        {
+        ) -> std::result::Result<
+            tonic::Response<BoxStream<super::ListAccountsResponse>>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// What the own book of a province must show for each account, as of one log index. The list has every
@@ -13727,8 +14177,10 @@ pub mod query_server {
         async fn list_book_accounts(
             &self,
             request: tonic::Request<super::ListBookAccountsRequest>,
-        ) -> std::result::Result<tonic::Response<BoxStream<super::ListBookAccountsResponse>>, tonic::Status>
-        {
+        ) -> std::result::Result<
+            tonic::Response<BoxStream<super::ListBookAccountsResponse>>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The credit, funding or debit that has used a reference in an area. For that area, and for those
@@ -13736,28 +14188,40 @@ pub mod query_server {
         async fn get_booking(
             &self,
             request: tonic::Request<super::GetBookingRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetBookingResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetBookingResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// A relation with its quota.
         async fn get_relation(
             &self,
             request: tonic::Request<super::GetRelationRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetRelationResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetRelationResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The relations of a person, as donor or as beneficiary.
         async fn list_relations(
             &self,
             request: tonic::Request<super::ListRelationsRequest>,
-        ) -> std::result::Result<tonic::Response<super::ListRelationsResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::ListRelationsResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// A settlement with its payments and refunds.
         async fn get_payment(
             &self,
             request: tonic::Request<super::GetPaymentRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetPaymentResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetPaymentResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The payments of an institution with a reference, the newest first, and the last payment of the bill
@@ -13766,7 +14230,10 @@ pub mod query_server {
         async fn find_payment(
             &self,
             request: tonic::Request<super::FindPaymentRequest>,
-        ) -> std::result::Result<tonic::Response<super::FindPaymentResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::FindPaymentResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// A bill with its last revision, its aid, and the payments behind it. It is shown to those who read for
@@ -13774,7 +14241,10 @@ pub mod query_server {
         async fn get_bill(
             &self,
             request: tonic::Request<super::GetBillRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetBillResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetBillResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The bills of a person as they stand, one row for each, the newest first: those of a patient, or those of others that
@@ -13782,7 +14252,10 @@ pub mod query_server {
         async fn list_bills(
             &self,
             request: tonic::Request<super::ListBillsRequest>,
-        ) -> std::result::Result<tonic::Response<super::ListBillsResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::ListBillsResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The bills that were recovered in a month and have been lowered or cancelled since, each with the patient's later bills at
@@ -13790,7 +14263,10 @@ pub mod query_server {
         async fn list_lowered_bills(
             &self,
             request: tonic::Request<super::ListLoweredBillsRequest>,
-        ) -> std::result::Result<tonic::Response<super::ListLoweredBillsResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::ListLoweredBillsResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The payments of a person, the newest first (消费记录): those for a beneficiary, or those of others
@@ -13798,21 +14274,30 @@ pub mod query_server {
         async fn list_payments(
             &self,
             request: tonic::Request<super::ListPaymentsRequest>,
-        ) -> std::result::Result<tonic::Response<super::ListPaymentsResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::ListPaymentsResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The money that a donor added to quotas, the newest first (共济记录).
         async fn list_grants(
             &self,
             request: tonic::Request<super::ListGrantsRequest>,
-        ) -> std::result::Result<tonic::Response<super::ListGrantsResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::ListGrantsResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The obligations between areas for a month.
         async fn list_obligations(
             &self,
             request: tonic::Request<super::ListObligationsRequest>,
-        ) -> std::result::Result<tonic::Response<super::ListObligationsResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::ListObligationsResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The movements behind the obligations of a month (清算明细). Each row is a part of a transaction
@@ -13820,56 +14305,80 @@ pub mod query_server {
         async fn list_movements(
             &self,
             request: tonic::Request<super::ListMovementsRequest>,
-        ) -> std::result::Result<tonic::Response<super::ListMovementsResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::ListMovementsResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// A designated institution.
         async fn get_institution(
             &self,
             request: tonic::Request<super::GetInstitutionRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetInstitutionResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetInstitutionResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The designated institutions of a province, in the order of their registration.
         async fn list_institutions(
             &self,
             request: tonic::Request<super::ListInstitutionsRequest>,
-        ) -> std::result::Result<tonic::Response<super::ListInstitutionsResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::ListInstitutionsResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The policy: current, past and future versions.
         async fn get_policy(
             &self,
             request: tonic::Request<super::GetPolicyRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetPolicyResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetPolicyResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// A province with its in-province kinship scope and its terms for donors.
         async fn get_province(
             &self,
             request: tonic::Request<super::GetProvinceRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetProvinceResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetProvinceResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// A pooling area with the dates from which it is open, and its terms for quotas.
         async fn get_area(
             &self,
             request: tonic::Request<super::GetAreaRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetAreaResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetAreaResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// An area's tariff for a premium of a year.
         async fn get_tariff(
             &self,
             request: tonic::Request<super::GetTariffRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetTariffResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetTariffResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The holidays and extra working days of a year.
         async fn get_calendar(
             &self,
             request: tonic::Request<super::GetCalendarRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetCalendarResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetCalendarResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// An offer of a quota.
@@ -13879,49 +14388,70 @@ pub mod query_server {
         async fn get_offer(
             &self,
             request: tonic::Request<super::GetOfferRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetOfferResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetOfferResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// An application for quota (共济申请), with the answer of the donor's province.
         async fn get_application(
             &self,
             request: tonic::Request<super::GetApplicationRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetApplicationResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetApplicationResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// A spending hold.
         async fn get_hold(
             &self,
             request: tonic::Request<super::GetHoldRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetHoldResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetHoldResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// A refund, or the reversal of one.
         async fn get_refund(
             &self,
             request: tonic::Request<super::GetRefundRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetRefundResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetRefundResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// A transfer of insurance to another province (转移接续).
         async fn get_case(
             &self,
             request: tonic::Request<super::GetCaseRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetCaseResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetCaseResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// A month that is closed or being closed.
         async fn get_period(
             &self,
             request: tonic::Request<super::GetPeriodRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetPeriodResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetPeriodResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The clearing lines of a closed month, which must be paid.
         async fn list_clearing(
             &self,
             request: tonic::Request<super::ListClearingRequest>,
-        ) -> std::result::Result<tonic::Response<super::ListClearingResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::ListClearingResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The clearing lines between provinces for a month, added up by pair of provinces. The amounts of
@@ -13929,8 +14459,10 @@ pub mod query_server {
         async fn list_province_clearing(
             &self,
             request: tonic::Request<super::ListProvinceClearingRequest>,
-        ) -> std::result::Result<tonic::Response<super::ListProvinceClearingResponse>, tonic::Status>
-        {
+        ) -> std::result::Result<
+            tonic::Response<super::ListProvinceClearingResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The payables and receivables of all provinces for a month. The amounts of an open month are
@@ -13938,21 +14470,30 @@ pub mod query_server {
         async fn list_positions(
             &self,
             request: tonic::Request<super::ListPositionsRequest>,
-        ) -> std::result::Result<tonic::Response<super::ListPositionsResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::ListPositionsResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// A province's prepayment fund (预付金), with the part that a month uses.
         async fn get_fund(
             &self,
             request: tonic::Request<super::GetFundRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetFundResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetFundResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The official statistical report: person-times and amounts from January to a month.
         async fn get_statistics(
             &self,
             request: tonic::Request<super::GetStatisticsRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetStatisticsResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetStatisticsResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The payments and refunds of a day (对账), in the order of the log. The last message has the
@@ -13960,15 +14501,20 @@ pub mod query_server {
         async fn reconcile(
             &self,
             request: tonic::Request<super::ReconcileRequest>,
-        ) -> std::result::Result<tonic::Response<BoxStream<super::ReconcileResponse>>, tonic::Status>
-        {
+        ) -> std::result::Result<
+            tonic::Response<BoxStream<super::ReconcileResponse>>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The sender of a decision. For agencies and auditors.
         async fn get_decision(
             &self,
             request: tonic::Request<super::GetDecisionRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetDecisionResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetDecisionResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The decisions that a certificate or a member of staff has sent, the newest first. An agency gets
@@ -13976,7 +14522,10 @@ pub mod query_server {
         async fn list_decisions(
             &self,
             request: tonic::Request<super::ListDecisionsRequest>,
-        ) -> std::result::Result<tonic::Response<super::ListDecisionsResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::ListDecisionsResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The payments and refusals of the last two minutes, as far as this node has applied them, and the
@@ -13984,7 +14533,10 @@ pub mod query_server {
         async fn get_activity(
             &self,
             request: tonic::Request<super::GetActivityRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetActivityResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetActivityResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// Returns the result that a transaction would have now (预结算), without changing anything. The
@@ -13992,7 +14544,10 @@ pub mod query_server {
         async fn forecast(
             &self,
             request: tonic::Request<super::ForecastRequest>,
-        ) -> std::result::Result<tonic::Response<super::ForecastResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::ForecastResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// Those of some persons whom any agency has enrolled. For agencies and their staff, who find the
@@ -14000,7 +14555,10 @@ pub mod query_server {
         async fn find_enrolled(
             &self,
             request: tonic::Request<super::FindEnrolledRequest>,
-        ) -> std::result::Result<tonic::Response<super::FindEnrolledResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::FindEnrolledResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// Tells whether relatives may pay a patient's bill. The node answers from all that it knows to be
@@ -14010,7 +14568,10 @@ pub mod query_server {
         async fn check_donors(
             &self,
             request: tonic::Request<super::CheckDonorsRequest>,
-        ) -> std::result::Result<tonic::Response<super::CheckDonorsResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::CheckDonorsResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The aid that a month has paid for outpatients and at pharmacies, less refunds, in the order of the
@@ -14018,21 +14579,30 @@ pub mod query_server {
         async fn list_aid(
             &self,
             request: tonic::Request<super::ListAidRequest>,
-        ) -> std::result::Result<tonic::Response<super::ListAidResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::ListAidResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The fingerprints of the pseudonymisation keys. A program that holds another key must not use it.
         async fn get_person_keys(
             &self,
             request: tonic::Request<super::GetPersonKeysRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetPersonKeysResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetPersonKeysResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
         /// The last restore of the ledger, and the provinces that are still catching up.
         async fn get_restore(
             &self,
             request: tonic::Request<super::GetRestoreRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetRestoreResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetRestoreResponse>,
+            tonic::Status,
+        > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
         }
     }
@@ -14061,7 +14631,10 @@ pub mod query_server {
                 max_encoding_message_size: None,
             }
         }
-        pub fn with_interceptor<F>(inner: T, interceptor: F) -> InterceptedService<Self, F>
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> InterceptedService<Self, F>
         where
             F: tonic::service::Interceptor,
         {
@@ -14105,7 +14678,10 @@ pub mod query_server {
         type Response = http::Response<tonic::body::Body>;
         type Error = std::convert::Infallible;
         type Future = BoxFuture<Self::Response, Self::Error>;
-        fn poll_ready(&mut self, _cx: &mut Context<'_>) -> Poll<std::result::Result<(), Self::Error>> {
+        fn poll_ready(
+            &mut self,
+            _cx: &mut Context<'_>,
+        ) -> Poll<std::result::Result<(), Self::Error>> {
             Poll::Ready(Ok(()))
         }
         fn call(&mut self, req: http::Request<B>) -> Self::Future {
@@ -14113,12 +14689,21 @@ pub mod query_server {
                 "/gongji.v1.Query/GetPerson" => {
                     #[allow(non_camel_case_types)]
                     struct GetPersonSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetPersonRequest> for GetPersonSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetPersonRequest>
+                    for GetPersonSvc<T> {
                         type Response = super::GetPersonResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::GetPersonRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::GetPersonRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::get_person(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::get_person(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -14147,15 +14732,21 @@ pub mod query_server {
                 "/gongji.v1.Query/GetBalances" => {
                     #[allow(non_camel_case_types)]
                     struct GetBalancesSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetBalancesRequest> for GetBalancesSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetBalancesRequest>
+                    for GetBalancesSvc<T> {
                         type Response = super::GetBalancesResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::GetBalancesRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::get_balances(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::get_balances(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -14184,15 +14775,23 @@ pub mod query_server {
                 "/gongji.v1.Query/GetSpendable" => {
                     #[allow(non_camel_case_types)]
                     struct GetSpendableSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetSpendableRequest> for GetSpendableSvc<T> {
+                    impl<
+                        T: Query,
+                    > tonic::server::UnaryService<super::GetSpendableRequest>
+                    for GetSpendableSvc<T> {
                         type Response = super::GetSpendableResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::GetSpendableRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::get_spendable(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::get_spendable(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -14221,15 +14820,23 @@ pub mod query_server {
                 "/gongji.v1.Query/ListBookings" => {
                     #[allow(non_camel_case_types)]
                     struct ListBookingsSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::ListBookingsRequest> for ListBookingsSvc<T> {
+                    impl<
+                        T: Query,
+                    > tonic::server::UnaryService<super::ListBookingsRequest>
+                    for ListBookingsSvc<T> {
                         type Response = super::ListBookingsResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ListBookingsRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::list_bookings(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::list_bookings(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -14258,15 +14865,23 @@ pub mod query_server {
                 "/gongji.v1.Query/ListApplications" => {
                     #[allow(non_camel_case_types)]
                     struct ListApplicationsSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::ListApplicationsRequest> for ListApplicationsSvc<T> {
+                    impl<
+                        T: Query,
+                    > tonic::server::UnaryService<super::ListApplicationsRequest>
+                    for ListApplicationsSvc<T> {
                         type Response = super::ListApplicationsResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ListApplicationsRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::list_applications(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::list_applications(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -14295,16 +14910,24 @@ pub mod query_server {
                 "/gongji.v1.Query/ListAccounts" => {
                     #[allow(non_camel_case_types)]
                     struct ListAccountsSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::ServerStreamingService<super::ListAccountsRequest> for ListAccountsSvc<T> {
+                    impl<
+                        T: Query,
+                    > tonic::server::ServerStreamingService<super::ListAccountsRequest>
+                    for ListAccountsSvc<T> {
                         type Response = super::ListAccountsResponse;
                         type ResponseStream = BoxStream<super::ListAccountsResponse>;
-                        type Future = BoxFuture<tonic::Response<Self::ResponseStream>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::ResponseStream>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ListAccountsRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::list_accounts(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::list_accounts(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -14333,18 +14956,25 @@ pub mod query_server {
                 "/gongji.v1.Query/ListBookAccounts" => {
                     #[allow(non_camel_case_types)]
                     struct ListBookAccountsSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::ServerStreamingService<super::ListBookAccountsRequest>
-                        for ListBookAccountsSvc<T>
-                    {
+                    impl<
+                        T: Query,
+                    > tonic::server::ServerStreamingService<
+                        super::ListBookAccountsRequest,
+                    > for ListBookAccountsSvc<T> {
                         type Response = super::ListBookAccountsResponse;
                         type ResponseStream = BoxStream<super::ListBookAccountsResponse>;
-                        type Future = BoxFuture<tonic::Response<Self::ResponseStream>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::ResponseStream>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ListBookAccountsRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::list_book_accounts(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::list_book_accounts(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -14373,15 +15003,21 @@ pub mod query_server {
                 "/gongji.v1.Query/GetBooking" => {
                     #[allow(non_camel_case_types)]
                     struct GetBookingSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetBookingRequest> for GetBookingSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetBookingRequest>
+                    for GetBookingSvc<T> {
                         type Response = super::GetBookingResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::GetBookingRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::get_booking(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::get_booking(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -14410,15 +15046,21 @@ pub mod query_server {
                 "/gongji.v1.Query/GetRelation" => {
                     #[allow(non_camel_case_types)]
                     struct GetRelationSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetRelationRequest> for GetRelationSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetRelationRequest>
+                    for GetRelationSvc<T> {
                         type Response = super::GetRelationResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::GetRelationRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::get_relation(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::get_relation(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -14447,15 +15089,23 @@ pub mod query_server {
                 "/gongji.v1.Query/ListRelations" => {
                     #[allow(non_camel_case_types)]
                     struct ListRelationsSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::ListRelationsRequest> for ListRelationsSvc<T> {
+                    impl<
+                        T: Query,
+                    > tonic::server::UnaryService<super::ListRelationsRequest>
+                    for ListRelationsSvc<T> {
                         type Response = super::ListRelationsResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ListRelationsRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::list_relations(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::list_relations(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -14484,15 +15134,21 @@ pub mod query_server {
                 "/gongji.v1.Query/GetPayment" => {
                     #[allow(non_camel_case_types)]
                     struct GetPaymentSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetPaymentRequest> for GetPaymentSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetPaymentRequest>
+                    for GetPaymentSvc<T> {
                         type Response = super::GetPaymentResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::GetPaymentRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::get_payment(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::get_payment(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -14521,15 +15177,21 @@ pub mod query_server {
                 "/gongji.v1.Query/FindPayment" => {
                     #[allow(non_camel_case_types)]
                     struct FindPaymentSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::FindPaymentRequest> for FindPaymentSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::FindPaymentRequest>
+                    for FindPaymentSvc<T> {
                         type Response = super::FindPaymentResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::FindPaymentRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::find_payment(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::find_payment(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -14558,12 +15220,21 @@ pub mod query_server {
                 "/gongji.v1.Query/GetBill" => {
                     #[allow(non_camel_case_types)]
                     struct GetBillSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetBillRequest> for GetBillSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetBillRequest>
+                    for GetBillSvc<T> {
                         type Response = super::GetBillResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::GetBillRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::GetBillRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::get_bill(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::get_bill(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -14592,12 +15263,21 @@ pub mod query_server {
                 "/gongji.v1.Query/ListBills" => {
                     #[allow(non_camel_case_types)]
                     struct ListBillsSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::ListBillsRequest> for ListBillsSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::ListBillsRequest>
+                    for ListBillsSvc<T> {
                         type Response = super::ListBillsResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::ListBillsRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ListBillsRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::list_bills(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::list_bills(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -14626,15 +15306,23 @@ pub mod query_server {
                 "/gongji.v1.Query/ListLoweredBills" => {
                     #[allow(non_camel_case_types)]
                     struct ListLoweredBillsSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::ListLoweredBillsRequest> for ListLoweredBillsSvc<T> {
+                    impl<
+                        T: Query,
+                    > tonic::server::UnaryService<super::ListLoweredBillsRequest>
+                    for ListLoweredBillsSvc<T> {
                         type Response = super::ListLoweredBillsResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ListLoweredBillsRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::list_lowered_bills(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::list_lowered_bills(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -14663,15 +15351,23 @@ pub mod query_server {
                 "/gongji.v1.Query/ListPayments" => {
                     #[allow(non_camel_case_types)]
                     struct ListPaymentsSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::ListPaymentsRequest> for ListPaymentsSvc<T> {
+                    impl<
+                        T: Query,
+                    > tonic::server::UnaryService<super::ListPaymentsRequest>
+                    for ListPaymentsSvc<T> {
                         type Response = super::ListPaymentsResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ListPaymentsRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::list_payments(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::list_payments(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -14700,15 +15396,21 @@ pub mod query_server {
                 "/gongji.v1.Query/ListGrants" => {
                     #[allow(non_camel_case_types)]
                     struct ListGrantsSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::ListGrantsRequest> for ListGrantsSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::ListGrantsRequest>
+                    for ListGrantsSvc<T> {
                         type Response = super::ListGrantsResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ListGrantsRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::list_grants(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::list_grants(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -14737,15 +15439,23 @@ pub mod query_server {
                 "/gongji.v1.Query/ListObligations" => {
                     #[allow(non_camel_case_types)]
                     struct ListObligationsSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::ListObligationsRequest> for ListObligationsSvc<T> {
+                    impl<
+                        T: Query,
+                    > tonic::server::UnaryService<super::ListObligationsRequest>
+                    for ListObligationsSvc<T> {
                         type Response = super::ListObligationsResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ListObligationsRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::list_obligations(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::list_obligations(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -14774,15 +15484,23 @@ pub mod query_server {
                 "/gongji.v1.Query/ListMovements" => {
                     #[allow(non_camel_case_types)]
                     struct ListMovementsSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::ListMovementsRequest> for ListMovementsSvc<T> {
+                    impl<
+                        T: Query,
+                    > tonic::server::UnaryService<super::ListMovementsRequest>
+                    for ListMovementsSvc<T> {
                         type Response = super::ListMovementsResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ListMovementsRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::list_movements(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::list_movements(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -14811,15 +15529,23 @@ pub mod query_server {
                 "/gongji.v1.Query/GetInstitution" => {
                     #[allow(non_camel_case_types)]
                     struct GetInstitutionSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetInstitutionRequest> for GetInstitutionSvc<T> {
+                    impl<
+                        T: Query,
+                    > tonic::server::UnaryService<super::GetInstitutionRequest>
+                    for GetInstitutionSvc<T> {
                         type Response = super::GetInstitutionResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::GetInstitutionRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::get_institution(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::get_institution(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -14848,15 +15574,23 @@ pub mod query_server {
                 "/gongji.v1.Query/ListInstitutions" => {
                     #[allow(non_camel_case_types)]
                     struct ListInstitutionsSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::ListInstitutionsRequest> for ListInstitutionsSvc<T> {
+                    impl<
+                        T: Query,
+                    > tonic::server::UnaryService<super::ListInstitutionsRequest>
+                    for ListInstitutionsSvc<T> {
                         type Response = super::ListInstitutionsResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ListInstitutionsRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::list_institutions(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::list_institutions(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -14885,12 +15619,21 @@ pub mod query_server {
                 "/gongji.v1.Query/GetPolicy" => {
                     #[allow(non_camel_case_types)]
                     struct GetPolicySvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetPolicyRequest> for GetPolicySvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetPolicyRequest>
+                    for GetPolicySvc<T> {
                         type Response = super::GetPolicyResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::GetPolicyRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::GetPolicyRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::get_policy(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::get_policy(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -14919,15 +15662,21 @@ pub mod query_server {
                 "/gongji.v1.Query/GetProvince" => {
                     #[allow(non_camel_case_types)]
                     struct GetProvinceSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetProvinceRequest> for GetProvinceSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetProvinceRequest>
+                    for GetProvinceSvc<T> {
                         type Response = super::GetProvinceResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::GetProvinceRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::get_province(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::get_province(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -14956,12 +15705,21 @@ pub mod query_server {
                 "/gongji.v1.Query/GetArea" => {
                     #[allow(non_camel_case_types)]
                     struct GetAreaSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetAreaRequest> for GetAreaSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetAreaRequest>
+                    for GetAreaSvc<T> {
                         type Response = super::GetAreaResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::GetAreaRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::GetAreaRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::get_area(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::get_area(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -14990,12 +15748,21 @@ pub mod query_server {
                 "/gongji.v1.Query/GetTariff" => {
                     #[allow(non_camel_case_types)]
                     struct GetTariffSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetTariffRequest> for GetTariffSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetTariffRequest>
+                    for GetTariffSvc<T> {
                         type Response = super::GetTariffResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::GetTariffRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::GetTariffRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::get_tariff(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::get_tariff(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -15024,15 +15791,21 @@ pub mod query_server {
                 "/gongji.v1.Query/GetCalendar" => {
                     #[allow(non_camel_case_types)]
                     struct GetCalendarSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetCalendarRequest> for GetCalendarSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetCalendarRequest>
+                    for GetCalendarSvc<T> {
                         type Response = super::GetCalendarResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::GetCalendarRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::get_calendar(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::get_calendar(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -15061,12 +15834,21 @@ pub mod query_server {
                 "/gongji.v1.Query/GetOffer" => {
                     #[allow(non_camel_case_types)]
                     struct GetOfferSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetOfferRequest> for GetOfferSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetOfferRequest>
+                    for GetOfferSvc<T> {
                         type Response = super::GetOfferResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::GetOfferRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::GetOfferRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::get_offer(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::get_offer(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -15095,15 +15877,23 @@ pub mod query_server {
                 "/gongji.v1.Query/GetApplication" => {
                     #[allow(non_camel_case_types)]
                     struct GetApplicationSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetApplicationRequest> for GetApplicationSvc<T> {
+                    impl<
+                        T: Query,
+                    > tonic::server::UnaryService<super::GetApplicationRequest>
+                    for GetApplicationSvc<T> {
                         type Response = super::GetApplicationResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::GetApplicationRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::get_application(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::get_application(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -15132,12 +15922,21 @@ pub mod query_server {
                 "/gongji.v1.Query/GetHold" => {
                     #[allow(non_camel_case_types)]
                     struct GetHoldSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetHoldRequest> for GetHoldSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetHoldRequest>
+                    for GetHoldSvc<T> {
                         type Response = super::GetHoldResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::GetHoldRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::GetHoldRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::get_hold(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::get_hold(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -15166,12 +15965,21 @@ pub mod query_server {
                 "/gongji.v1.Query/GetRefund" => {
                     #[allow(non_camel_case_types)]
                     struct GetRefundSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetRefundRequest> for GetRefundSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetRefundRequest>
+                    for GetRefundSvc<T> {
                         type Response = super::GetRefundResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::GetRefundRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::GetRefundRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::get_refund(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::get_refund(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -15200,12 +16008,21 @@ pub mod query_server {
                 "/gongji.v1.Query/GetCase" => {
                     #[allow(non_camel_case_types)]
                     struct GetCaseSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetCaseRequest> for GetCaseSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetCaseRequest>
+                    for GetCaseSvc<T> {
                         type Response = super::GetCaseResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::GetCaseRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::GetCaseRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::get_case(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::get_case(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -15234,12 +16051,21 @@ pub mod query_server {
                 "/gongji.v1.Query/GetPeriod" => {
                     #[allow(non_camel_case_types)]
                     struct GetPeriodSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetPeriodRequest> for GetPeriodSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetPeriodRequest>
+                    for GetPeriodSvc<T> {
                         type Response = super::GetPeriodResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::GetPeriodRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::GetPeriodRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::get_period(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::get_period(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -15268,15 +16094,23 @@ pub mod query_server {
                 "/gongji.v1.Query/ListClearing" => {
                     #[allow(non_camel_case_types)]
                     struct ListClearingSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::ListClearingRequest> for ListClearingSvc<T> {
+                    impl<
+                        T: Query,
+                    > tonic::server::UnaryService<super::ListClearingRequest>
+                    for ListClearingSvc<T> {
                         type Response = super::ListClearingResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ListClearingRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::list_clearing(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::list_clearing(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -15305,18 +16139,23 @@ pub mod query_server {
                 "/gongji.v1.Query/ListProvinceClearing" => {
                     #[allow(non_camel_case_types)]
                     struct ListProvinceClearingSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::ListProvinceClearingRequest>
-                        for ListProvinceClearingSvc<T>
-                    {
+                    impl<
+                        T: Query,
+                    > tonic::server::UnaryService<super::ListProvinceClearingRequest>
+                    for ListProvinceClearingSvc<T> {
                         type Response = super::ListProvinceClearingResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ListProvinceClearingRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut =
-                                async move { <T as Query>::list_province_clearing(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::list_province_clearing(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -15345,15 +16184,23 @@ pub mod query_server {
                 "/gongji.v1.Query/ListPositions" => {
                     #[allow(non_camel_case_types)]
                     struct ListPositionsSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::ListPositionsRequest> for ListPositionsSvc<T> {
+                    impl<
+                        T: Query,
+                    > tonic::server::UnaryService<super::ListPositionsRequest>
+                    for ListPositionsSvc<T> {
                         type Response = super::ListPositionsResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ListPositionsRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::list_positions(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::list_positions(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -15382,12 +16229,21 @@ pub mod query_server {
                 "/gongji.v1.Query/GetFund" => {
                     #[allow(non_camel_case_types)]
                     struct GetFundSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetFundRequest> for GetFundSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetFundRequest>
+                    for GetFundSvc<T> {
                         type Response = super::GetFundResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::GetFundRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::GetFundRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::get_fund(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::get_fund(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -15416,15 +16272,23 @@ pub mod query_server {
                 "/gongji.v1.Query/GetStatistics" => {
                     #[allow(non_camel_case_types)]
                     struct GetStatisticsSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetStatisticsRequest> for GetStatisticsSvc<T> {
+                    impl<
+                        T: Query,
+                    > tonic::server::UnaryService<super::GetStatisticsRequest>
+                    for GetStatisticsSvc<T> {
                         type Response = super::GetStatisticsResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::GetStatisticsRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::get_statistics(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::get_statistics(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -15453,13 +16317,24 @@ pub mod query_server {
                 "/gongji.v1.Query/Reconcile" => {
                     #[allow(non_camel_case_types)]
                     struct ReconcileSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::ServerStreamingService<super::ReconcileRequest> for ReconcileSvc<T> {
+                    impl<
+                        T: Query,
+                    > tonic::server::ServerStreamingService<super::ReconcileRequest>
+                    for ReconcileSvc<T> {
                         type Response = super::ReconcileResponse;
                         type ResponseStream = BoxStream<super::ReconcileResponse>;
-                        type Future = BoxFuture<tonic::Response<Self::ResponseStream>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::ReconcileRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::ResponseStream>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ReconcileRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::reconcile(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::reconcile(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -15488,15 +16363,21 @@ pub mod query_server {
                 "/gongji.v1.Query/GetDecision" => {
                     #[allow(non_camel_case_types)]
                     struct GetDecisionSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetDecisionRequest> for GetDecisionSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetDecisionRequest>
+                    for GetDecisionSvc<T> {
                         type Response = super::GetDecisionResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::GetDecisionRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::get_decision(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::get_decision(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -15525,15 +16406,23 @@ pub mod query_server {
                 "/gongji.v1.Query/ListDecisions" => {
                     #[allow(non_camel_case_types)]
                     struct ListDecisionsSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::ListDecisionsRequest> for ListDecisionsSvc<T> {
+                    impl<
+                        T: Query,
+                    > tonic::server::UnaryService<super::ListDecisionsRequest>
+                    for ListDecisionsSvc<T> {
                         type Response = super::ListDecisionsResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ListDecisionsRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::list_decisions(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::list_decisions(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -15562,15 +16451,21 @@ pub mod query_server {
                 "/gongji.v1.Query/GetActivity" => {
                     #[allow(non_camel_case_types)]
                     struct GetActivitySvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetActivityRequest> for GetActivitySvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetActivityRequest>
+                    for GetActivitySvc<T> {
                         type Response = super::GetActivityResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::GetActivityRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::get_activity(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::get_activity(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -15599,12 +16494,21 @@ pub mod query_server {
                 "/gongji.v1.Query/Forecast" => {
                     #[allow(non_camel_case_types)]
                     struct ForecastSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::ForecastRequest> for ForecastSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::ForecastRequest>
+                    for ForecastSvc<T> {
                         type Response = super::ForecastResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::ForecastRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ForecastRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::forecast(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::forecast(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -15633,15 +16537,23 @@ pub mod query_server {
                 "/gongji.v1.Query/FindEnrolled" => {
                     #[allow(non_camel_case_types)]
                     struct FindEnrolledSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::FindEnrolledRequest> for FindEnrolledSvc<T> {
+                    impl<
+                        T: Query,
+                    > tonic::server::UnaryService<super::FindEnrolledRequest>
+                    for FindEnrolledSvc<T> {
                         type Response = super::FindEnrolledResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::FindEnrolledRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::find_enrolled(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::find_enrolled(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -15670,15 +16582,21 @@ pub mod query_server {
                 "/gongji.v1.Query/CheckDonors" => {
                     #[allow(non_camel_case_types)]
                     struct CheckDonorsSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::CheckDonorsRequest> for CheckDonorsSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::CheckDonorsRequest>
+                    for CheckDonorsSvc<T> {
                         type Response = super::CheckDonorsResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::CheckDonorsRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::check_donors(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::check_donors(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -15707,12 +16625,21 @@ pub mod query_server {
                 "/gongji.v1.Query/ListAid" => {
                     #[allow(non_camel_case_types)]
                     struct ListAidSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::ListAidRequest> for ListAidSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::ListAidRequest>
+                    for ListAidSvc<T> {
                         type Response = super::ListAidResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::ListAidRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ListAidRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::list_aid(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::list_aid(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -15741,15 +16668,23 @@ pub mod query_server {
                 "/gongji.v1.Query/GetPersonKeys" => {
                     #[allow(non_camel_case_types)]
                     struct GetPersonKeysSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetPersonKeysRequest> for GetPersonKeysSvc<T> {
+                    impl<
+                        T: Query,
+                    > tonic::server::UnaryService<super::GetPersonKeysRequest>
+                    for GetPersonKeysSvc<T> {
                         type Response = super::GetPersonKeysResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::GetPersonKeysRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::get_person_keys(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::get_person_keys(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -15778,15 +16713,21 @@ pub mod query_server {
                 "/gongji.v1.Query/GetRestore" => {
                     #[allow(non_camel_case_types)]
                     struct GetRestoreSvc<T: Query>(pub Arc<T>);
-                    impl<T: Query> tonic::server::UnaryService<super::GetRestoreRequest> for GetRestoreSvc<T> {
+                    impl<T: Query> tonic::server::UnaryService<super::GetRestoreRequest>
+                    for GetRestoreSvc<T> {
                         type Response = super::GetRestoreResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::GetRestoreRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Query>::get_restore(&inner, request).await };
+                            let fut = async move {
+                                <T as Query>::get_restore(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -15812,13 +16753,25 @@ pub mod query_server {
                     };
                     Box::pin(fut)
                 }
-                _ => Box::pin(async move {
-                    let mut response = http::Response::new(tonic::body::Body::default());
-                    let headers = response.headers_mut();
-                    headers.insert(tonic::Status::GRPC_STATUS, (tonic::Code::Unimplemented as i32).into());
-                    headers.insert(http::header::CONTENT_TYPE, tonic::metadata::GRPC_CONTENT_TYPE);
-                    Ok(response)
-                }),
+                _ => {
+                    Box::pin(async move {
+                        let mut response = http::Response::new(
+                            tonic::body::Body::default(),
+                        );
+                        let headers = response.headers_mut();
+                        headers
+                            .insert(
+                                tonic::Status::GRPC_STATUS,
+                                (tonic::Code::Unimplemented as i32).into(),
+                            );
+                        headers
+                            .insert(
+                                http::header::CONTENT_TYPE,
+                                tonic::metadata::GRPC_CONTENT_TYPE,
+                            );
+                        Ok(response)
+                    })
+                }
             }
         }
     }
@@ -16551,10 +17504,10 @@ pub mod ledger_client {
         missing_docs,
         clippy::wildcard_imports,
         clippy::let_unit_value,
-        clippy::double_must_use
+        clippy::double_must_use,
     )]
-    use tonic::codegen::http::Uri;
     use tonic::codegen::*;
+    use tonic::codegen::http::Uri;
     /// Submits transactions and returns their results. Any node accepts them and forwards them to the
     /// leader.
     ///
@@ -16601,18 +17554,22 @@ pub mod ledger_client {
             let inner = tonic::client::Grpc::with_origin(inner, origin);
             Self { inner }
         }
-        pub fn with_interceptor<F>(inner: T, interceptor: F) -> LedgerClient<InterceptedService<T, F>>
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> LedgerClient<InterceptedService<T, F>>
         where
             F: tonic::service::Interceptor,
             T::ResponseBody: Default,
             T: tonic::codegen::Service<
-                    http::Request<tonic::body::Body>,
-                    Response = http::Response<
-                        <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
-                    >,
+                http::Request<tonic::body::Body>,
+                Response = http::Response<
+                    <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
                 >,
-            <T as tonic::codegen::Service<http::Request<tonic::body::Body>>>::Error:
-                Into<StdError> + std::marker::Send + std::marker::Sync,
+            >,
+            <T as tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+            >>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
         {
             LedgerClient::new(InterceptedService::new(inner, interceptor))
         }
@@ -16655,7 +17612,11 @@ pub mod ledger_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Ledger/Submit");
             let mut req = request.into_request();
@@ -16667,15 +17628,25 @@ pub mod ledger_client {
         pub async fn submit_batch(
             &mut self,
             request: impl tonic::IntoRequest<super::SubmitBatchRequest>,
-        ) -> std::result::Result<tonic::Response<super::SubmitBatchResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::SubmitBatchResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Ledger/SubmitBatch");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Ledger/SubmitBatch",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Ledger", "SubmitBatch"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Ledger", "SubmitBatch"));
             self.inner.unary(req, path, codec).await
         }
         /// Decides batches on a stream, without waiting for the answer to one before sending the next.
@@ -16683,7 +17654,9 @@ pub mod ledger_client {
         /// outcomes of unanswered batches are unknown: send them again with the same ids.
         pub async fn submit_stream(
             &mut self,
-            request: impl tonic::IntoStreamingRequest<Message = super::SubmitStreamRequest>,
+            request: impl tonic::IntoStreamingRequest<
+                Message = super::SubmitStreamRequest,
+            >,
         ) -> std::result::Result<
             tonic::Response<tonic::codec::Streaming<super::SubmitStreamResponse>>,
             tonic::Status,
@@ -16691,11 +17664,18 @@ pub mod ledger_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Ledger/SubmitStream");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Ledger/SubmitStream",
+            );
             let mut req = request.into_streaming_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Ledger", "SubmitStream"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Ledger", "SubmitStream"));
             self.inner.streaming(req, path, codec).await
         }
         /// Returns the remembered result of a request id. Results are remembered for as long as the policy
@@ -16704,15 +17684,25 @@ pub mod ledger_client {
         pub async fn get_receipt(
             &mut self,
             request: impl tonic::IntoRequest<super::GetReceiptRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetReceiptResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetReceiptResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Ledger/GetReceipt");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Ledger/GetReceipt",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Ledger", "GetReceipt"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Ledger", "GetReceipt"));
             self.inner.unary(req, path, codec).await
         }
         /// Sends the decisions about the transactions of the client's own callers from an index on, in the
@@ -16736,12 +17726,18 @@ pub mod ledger_client {
         pub async fn watch(
             &mut self,
             request: impl tonic::IntoRequest<super::WatchRequest>,
-        ) -> std::result::Result<tonic::Response<tonic::codec::Streaming<super::WatchResponse>>, tonic::Status>
-        {
+        ) -> std::result::Result<
+            tonic::Response<tonic::codec::Streaming<super::WatchResponse>>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Ledger/Watch");
             let mut req = request.into_request();
@@ -16760,12 +17756,18 @@ pub mod ledger_client {
         pub async fn feed(
             &mut self,
             request: impl tonic::IntoRequest<super::FeedRequest>,
-        ) -> std::result::Result<tonic::Response<tonic::codec::Streaming<super::FeedResponse>>, tonic::Status>
-        {
+        ) -> std::result::Result<
+            tonic::Response<tonic::codec::Streaming<super::FeedResponse>>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Ledger/Feed");
             let mut req = request.into_request();
@@ -16785,7 +17787,11 @@ pub mod ledger_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Ledger/Prove");
             let mut req = request.into_request();
@@ -16797,11 +17803,18 @@ pub mod ledger_client {
         pub async fn get_head(
             &mut self,
             request: impl tonic::IntoRequest<super::GetHeadRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetHeadResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetHeadResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Ledger/GetHead");
             let mut req = request.into_request();
@@ -16818,7 +17831,7 @@ pub mod ledger_server {
         missing_docs,
         clippy::wildcard_imports,
         clippy::let_unit_value,
-        clippy::double_must_use
+        clippy::double_must_use,
     )]
     use tonic::codegen::*;
     /// Generated trait containing gRPC methods that should be implemented for use with LedgerServer.
@@ -16834,11 +17847,15 @@ pub mod ledger_server {
         async fn submit_batch(
             &self,
             request: tonic::Request<super::SubmitBatchRequest>,
-        ) -> std::result::Result<tonic::Response<super::SubmitBatchResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::SubmitBatchResponse>,
+            tonic::Status,
+        >;
         /// Server streaming response type for the SubmitStream method.
         type SubmitStreamStream: tonic::codegen::tokio_stream::Stream<
                 Item = std::result::Result<super::SubmitStreamResponse, tonic::Status>,
-            > + std::marker::Send
+            >
+            + std::marker::Send
             + 'static;
         /// Decides batches on a stream, without waiting for the answer to one before sending the next.
         /// Answers may come out of order, and are matched by `sequence`. If the stream breaks, the
@@ -16846,18 +17863,25 @@ pub mod ledger_server {
         async fn submit_stream(
             &self,
             request: tonic::Request<tonic::Streaming<super::SubmitStreamRequest>>,
-        ) -> std::result::Result<tonic::Response<Self::SubmitStreamStream>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<Self::SubmitStreamStream>,
+            tonic::Status,
+        >;
         /// Returns the remembered result of a request id. Results are remembered for as long as the policy
         /// says, usually one day. Later, a payment can be found by its `reference` in the reconciliation
         /// of the day.
         async fn get_receipt(
             &self,
             request: tonic::Request<super::GetReceiptRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetReceiptResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::GetReceiptResponse>,
+            tonic::Status,
+        >;
         /// Server streaming response type for the Watch method.
         type WatchStream: tonic::codegen::tokio_stream::Stream<
                 Item = std::result::Result<super::WatchResponse, tonic::Status>,
-            > + std::marker::Send
+            >
+            + std::marker::Send
             + 'static;
         /// Sends the decisions about the transactions of the client's own callers from an index on, in the
         /// order of the log, without gaps or repetitions. The national agency and auditors get all decisions, and with
@@ -16884,7 +17908,8 @@ pub mod ledger_server {
         /// Server streaming response type for the Feed method.
         type FeedStream: tonic::codegen::tokio_stream::Stream<
                 Item = std::result::Result<super::FeedResponse, tonic::Status>,
-            > + std::marker::Send
+            >
+            + std::marker::Send
             + 'static;
         /// Sends every event that concerns the client from an index on, whoever caused it, in the order of
         /// the log, without gaps or repetitions. Each event comes with its parties and its postings.
@@ -16953,7 +17978,10 @@ pub mod ledger_server {
                 max_encoding_message_size: None,
             }
         }
-        pub fn with_interceptor<F>(inner: T, interceptor: F) -> InterceptedService<Self, F>
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> InterceptedService<Self, F>
         where
             F: tonic::service::Interceptor,
         {
@@ -16997,7 +18025,10 @@ pub mod ledger_server {
         type Response = http::Response<tonic::body::Body>;
         type Error = std::convert::Infallible;
         type Future = BoxFuture<Self::Response, Self::Error>;
-        fn poll_ready(&mut self, _cx: &mut Context<'_>) -> Poll<std::result::Result<(), Self::Error>> {
+        fn poll_ready(
+            &mut self,
+            _cx: &mut Context<'_>,
+        ) -> Poll<std::result::Result<(), Self::Error>> {
             Poll::Ready(Ok(()))
         }
         fn call(&mut self, req: http::Request<B>) -> Self::Future {
@@ -17005,12 +18036,21 @@ pub mod ledger_server {
                 "/gongji.v1.Ledger/Submit" => {
                     #[allow(non_camel_case_types)]
                     struct SubmitSvc<T: Ledger>(pub Arc<T>);
-                    impl<T: Ledger> tonic::server::UnaryService<super::SubmitRequest> for SubmitSvc<T> {
+                    impl<T: Ledger> tonic::server::UnaryService<super::SubmitRequest>
+                    for SubmitSvc<T> {
                         type Response = super::SubmitResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::SubmitRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::SubmitRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Ledger>::submit(&inner, request).await };
+                            let fut = async move {
+                                <T as Ledger>::submit(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -17039,15 +18079,23 @@ pub mod ledger_server {
                 "/gongji.v1.Ledger/SubmitBatch" => {
                     #[allow(non_camel_case_types)]
                     struct SubmitBatchSvc<T: Ledger>(pub Arc<T>);
-                    impl<T: Ledger> tonic::server::UnaryService<super::SubmitBatchRequest> for SubmitBatchSvc<T> {
+                    impl<
+                        T: Ledger,
+                    > tonic::server::UnaryService<super::SubmitBatchRequest>
+                    for SubmitBatchSvc<T> {
                         type Response = super::SubmitBatchResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::SubmitBatchRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Ledger>::submit_batch(&inner, request).await };
+                            let fut = async move {
+                                <T as Ledger>::submit_batch(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -17076,16 +18124,26 @@ pub mod ledger_server {
                 "/gongji.v1.Ledger/SubmitStream" => {
                     #[allow(non_camel_case_types)]
                     struct SubmitStreamSvc<T: Ledger>(pub Arc<T>);
-                    impl<T: Ledger> tonic::server::StreamingService<super::SubmitStreamRequest> for SubmitStreamSvc<T> {
+                    impl<
+                        T: Ledger,
+                    > tonic::server::StreamingService<super::SubmitStreamRequest>
+                    for SubmitStreamSvc<T> {
                         type Response = super::SubmitStreamResponse;
                         type ResponseStream = T::SubmitStreamStream;
-                        type Future = BoxFuture<tonic::Response<Self::ResponseStream>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::ResponseStream>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
-                            request: tonic::Request<tonic::Streaming<super::SubmitStreamRequest>>,
+                            request: tonic::Request<
+                                tonic::Streaming<super::SubmitStreamRequest>,
+                            >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Ledger>::submit_stream(&inner, request).await };
+                            let fut = async move {
+                                <T as Ledger>::submit_stream(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -17114,15 +18172,21 @@ pub mod ledger_server {
                 "/gongji.v1.Ledger/GetReceipt" => {
                     #[allow(non_camel_case_types)]
                     struct GetReceiptSvc<T: Ledger>(pub Arc<T>);
-                    impl<T: Ledger> tonic::server::UnaryService<super::GetReceiptRequest> for GetReceiptSvc<T> {
+                    impl<T: Ledger> tonic::server::UnaryService<super::GetReceiptRequest>
+                    for GetReceiptSvc<T> {
                         type Response = super::GetReceiptResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::GetReceiptRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Ledger>::get_receipt(&inner, request).await };
+                            let fut = async move {
+                                <T as Ledger>::get_receipt(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -17151,13 +18215,24 @@ pub mod ledger_server {
                 "/gongji.v1.Ledger/Watch" => {
                     #[allow(non_camel_case_types)]
                     struct WatchSvc<T: Ledger>(pub Arc<T>);
-                    impl<T: Ledger> tonic::server::ServerStreamingService<super::WatchRequest> for WatchSvc<T> {
+                    impl<
+                        T: Ledger,
+                    > tonic::server::ServerStreamingService<super::WatchRequest>
+                    for WatchSvc<T> {
                         type Response = super::WatchResponse;
                         type ResponseStream = T::WatchStream;
-                        type Future = BoxFuture<tonic::Response<Self::ResponseStream>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::WatchRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::ResponseStream>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::WatchRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Ledger>::watch(&inner, request).await };
+                            let fut = async move {
+                                <T as Ledger>::watch(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -17186,13 +18261,24 @@ pub mod ledger_server {
                 "/gongji.v1.Ledger/Feed" => {
                     #[allow(non_camel_case_types)]
                     struct FeedSvc<T: Ledger>(pub Arc<T>);
-                    impl<T: Ledger> tonic::server::ServerStreamingService<super::FeedRequest> for FeedSvc<T> {
+                    impl<
+                        T: Ledger,
+                    > tonic::server::ServerStreamingService<super::FeedRequest>
+                    for FeedSvc<T> {
                         type Response = super::FeedResponse;
                         type ResponseStream = T::FeedStream;
-                        type Future = BoxFuture<tonic::Response<Self::ResponseStream>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::FeedRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::ResponseStream>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::FeedRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Ledger>::feed(&inner, request).await };
+                            let fut = async move {
+                                <T as Ledger>::feed(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -17221,12 +18307,21 @@ pub mod ledger_server {
                 "/gongji.v1.Ledger/Prove" => {
                     #[allow(non_camel_case_types)]
                     struct ProveSvc<T: Ledger>(pub Arc<T>);
-                    impl<T: Ledger> tonic::server::UnaryService<super::ProveRequest> for ProveSvc<T> {
+                    impl<T: Ledger> tonic::server::UnaryService<super::ProveRequest>
+                    for ProveSvc<T> {
                         type Response = super::ProveResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::ProveRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ProveRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Ledger>::prove(&inner, request).await };
+                            let fut = async move {
+                                <T as Ledger>::prove(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -17255,12 +18350,21 @@ pub mod ledger_server {
                 "/gongji.v1.Ledger/GetHead" => {
                     #[allow(non_camel_case_types)]
                     struct GetHeadSvc<T: Ledger>(pub Arc<T>);
-                    impl<T: Ledger> tonic::server::UnaryService<super::GetHeadRequest> for GetHeadSvc<T> {
+                    impl<T: Ledger> tonic::server::UnaryService<super::GetHeadRequest>
+                    for GetHeadSvc<T> {
                         type Response = super::GetHeadResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::GetHeadRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::GetHeadRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Ledger>::get_head(&inner, request).await };
+                            let fut = async move {
+                                <T as Ledger>::get_head(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -17286,13 +18390,25 @@ pub mod ledger_server {
                     };
                     Box::pin(fut)
                 }
-                _ => Box::pin(async move {
-                    let mut response = http::Response::new(tonic::body::Body::default());
-                    let headers = response.headers_mut();
-                    headers.insert(tonic::Status::GRPC_STATUS, (tonic::Code::Unimplemented as i32).into());
-                    headers.insert(http::header::CONTENT_TYPE, tonic::metadata::GRPC_CONTENT_TYPE);
-                    Ok(response)
-                }),
+                _ => {
+                    Box::pin(async move {
+                        let mut response = http::Response::new(
+                            tonic::body::Body::default(),
+                        );
+                        let headers = response.headers_mut();
+                        headers
+                            .insert(
+                                tonic::Status::GRPC_STATUS,
+                                (tonic::Code::Unimplemented as i32).into(),
+                            );
+                        headers
+                            .insert(
+                                http::header::CONTENT_TYPE,
+                                tonic::metadata::GRPC_CONTENT_TYPE,
+                            );
+                        Ok(response)
+                    })
+                }
             }
         }
     }
@@ -18644,10 +19760,10 @@ pub mod cluster_client {
         missing_docs,
         clippy::wildcard_imports,
         clippy::let_unit_value,
-        clippy::double_must_use
+        clippy::double_must_use,
     )]
-    use tonic::codegen::http::Uri;
     use tonic::codegen::*;
+    use tonic::codegen::http::Uri;
     /// Forms the cluster, changes its members, and shows its status.
     #[derive(Debug, Clone)]
     pub struct ClusterClient<T> {
@@ -18679,18 +19795,22 @@ pub mod cluster_client {
             let inner = tonic::client::Grpc::with_origin(inner, origin);
             Self { inner }
         }
-        pub fn with_interceptor<F>(inner: T, interceptor: F) -> ClusterClient<InterceptedService<T, F>>
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> ClusterClient<InterceptedService<T, F>>
         where
             F: tonic::service::Interceptor,
             T::ResponseBody: Default,
             T: tonic::codegen::Service<
-                    http::Request<tonic::body::Body>,
-                    Response = http::Response<
-                        <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
-                    >,
+                http::Request<tonic::body::Body>,
+                Response = http::Response<
+                    <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
                 >,
-            <T as tonic::codegen::Service<http::Request<tonic::body::Body>>>::Error:
-                Into<StdError> + std::marker::Send + std::marker::Sync,
+            >,
+            <T as tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+            >>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
         {
             ClusterClient::new(InterceptedService::new(inner, interceptor))
         }
@@ -18733,7 +19853,11 @@ pub mod cluster_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/Init");
             let mut req = request.into_request();
@@ -18748,7 +19872,11 @@ pub mod cluster_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/Status");
             let mut req = request.into_request();
@@ -18760,15 +19888,25 @@ pub mod cluster_client {
         pub async fn add_learner(
             &mut self,
             request: impl tonic::IntoRequest<super::AddLearnerRequest>,
-        ) -> std::result::Result<tonic::Response<super::AddLearnerResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::AddLearnerResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/AddLearner");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Cluster/AddLearner",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Cluster", "AddLearner"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Cluster", "AddLearner"));
             self.inner.unary(req, path, codec).await
         }
         /// Changes the addresses of a member. It must already answer there, with the data directory in the
@@ -18780,7 +19918,11 @@ pub mod cluster_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/Move");
             let mut req = request.into_request();
@@ -18791,13 +19933,22 @@ pub mod cluster_client {
         pub async fn promote(
             &mut self,
             request: impl tonic::IntoRequest<super::PromoteRequest>,
-        ) -> std::result::Result<tonic::Response<super::PromoteResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::PromoteResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/Promote");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Cluster/Promote",
+            );
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Cluster", "Promote"));
             self.inner.unary(req, path, codec).await
@@ -18811,7 +19962,11 @@ pub mod cluster_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/Demote");
             let mut req = request.into_request();
@@ -18826,7 +19981,11 @@ pub mod cluster_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/Remove");
             let mut req = request.into_request();
@@ -18837,15 +19996,25 @@ pub mod cluster_client {
         pub async fn hand_over(
             &mut self,
             request: impl tonic::IntoRequest<super::HandOverRequest>,
-        ) -> std::result::Result<tonic::Response<super::HandOverResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::HandOverResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/HandOver");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Cluster/HandOver",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Cluster", "HandOver"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Cluster", "HandOver"));
             self.inner.unary(req, path, codec).await
         }
         /// Turns the autopilot on or off, for the whole cluster. Turning it on fails with MEMBER_TOO_OLD
@@ -18853,30 +20022,50 @@ pub mod cluster_client {
         pub async fn set_autopilot(
             &mut self,
             request: impl tonic::IntoRequest<super::SetAutopilotRequest>,
-        ) -> std::result::Result<tonic::Response<super::SetAutopilotResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::SetAutopilotResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/SetAutopilot");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Cluster/SetAutopilot",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Cluster", "SetAutopilot"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Cluster", "SetAutopilot"));
             self.inner.unary(req, path, codec).await
         }
         /// Writes a snapshot on the node that is asked.
         pub async fn snapshot(
             &mut self,
             request: impl tonic::IntoRequest<super::SnapshotRequest>,
-        ) -> std::result::Result<tonic::Response<super::SnapshotResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::SnapshotResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/Snapshot");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Cluster/Snapshot",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Cluster", "Snapshot"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Cluster", "Snapshot"));
             self.inner.unary(req, path, codec).await
         }
         /// Checks all sums and the digest of the node's state.
@@ -18886,12 +20075,18 @@ pub mod cluster_client {
         pub async fn audit(
             &mut self,
             request: impl tonic::IntoRequest<super::AuditRequest>,
-        ) -> std::result::Result<tonic::Response<tonic::codec::Streaming<super::AuditResponse>>, tonic::Status>
-        {
+        ) -> std::result::Result<
+            tonic::Response<tonic::codec::Streaming<super::AuditResponse>>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/Audit");
             let mut req = request.into_request();
@@ -18904,12 +20099,18 @@ pub mod cluster_client {
         pub async fn backup(
             &mut self,
             request: impl tonic::IntoRequest<super::BackupRequest>,
-        ) -> std::result::Result<tonic::Response<tonic::codec::Streaming<super::BackupResponse>>, tonic::Status>
-        {
+        ) -> std::result::Result<
+            tonic::Response<tonic::codec::Streaming<super::BackupResponse>>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/Backup");
             let mut req = request.into_request();
@@ -18928,26 +20129,43 @@ pub mod cluster_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/BackupChanges");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Cluster/BackupChanges",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Cluster", "BackupChanges"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Cluster", "BackupChanges"));
             self.inner.server_streaming(req, path, codec).await
         }
         /// Reports that a backup is stored and verified. Only then does the cluster count it.
         pub async fn confirm_backup(
             &mut self,
             request: impl tonic::IntoRequest<super::ConfirmBackupRequest>,
-        ) -> std::result::Result<tonic::Response<super::ConfirmBackupResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::ConfirmBackupResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/ConfirmBackup");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Cluster/ConfirmBackup",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Cluster", "ConfirmBackup"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Cluster", "ConfirmBackup"));
             self.inner.unary(req, path, codec).await
         }
         /// Reports that the caller's folder of backups restores up to now. After the first report, the nodes
@@ -18955,15 +20173,25 @@ pub mod cluster_client {
         pub async fn confirm_archive(
             &mut self,
             request: impl tonic::IntoRequest<super::ConfirmArchiveRequest>,
-        ) -> std::result::Result<tonic::Response<super::ConfirmArchiveResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::ConfirmArchiveResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/ConfirmArchive");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Cluster/ConfirmArchive",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Cluster", "ConfirmArchive"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Cluster", "ConfirmArchive"));
             self.inner.unary(req, path, codec).await
         }
         /// Sends log entries for archives. They bring a restored backup forward to any later index. Fails
@@ -18978,9 +20206,15 @@ pub mod cluster_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/ReadLog");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Cluster/ReadLog",
+            );
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Cluster", "ReadLog"));
             self.inner.server_streaming(req, path, codec).await
@@ -18989,15 +20223,25 @@ pub mod cluster_client {
         pub async fn diagnose(
             &mut self,
             request: impl tonic::IntoRequest<super::DiagnoseRequest>,
-        ) -> std::result::Result<tonic::Response<super::DiagnoseResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::DiagnoseResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/Diagnose");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Cluster/Diagnose",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Cluster", "Diagnose"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Cluster", "Diagnose"));
             self.inner.unary(req, path, codec).await
         }
         /// Creates a link to the node's console. The browser that opens it may see what the caller's
@@ -19005,30 +20249,50 @@ pub mod cluster_client {
         pub async fn open_console(
             &mut self,
             request: impl tonic::IntoRequest<super::OpenConsoleRequest>,
-        ) -> std::result::Result<tonic::Response<super::OpenConsoleResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::OpenConsoleResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/OpenConsole");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Cluster/OpenConsole",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Cluster", "OpenConsole"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Cluster", "OpenConsole"));
             self.inner.unary(req, path, codec).await
         }
         /// Describes the node and its program. This works before a cluster is formed, too.
         pub async fn server_info(
             &mut self,
             request: impl tonic::IntoRequest<super::ServerInfoRequest>,
-        ) -> std::result::Result<tonic::Response<super::ServerInfoResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::ServerInfoResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::counted::Counted::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Cluster/ServerInfo");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Cluster/ServerInfo",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Cluster", "ServerInfo"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Cluster", "ServerInfo"));
             self.inner.unary(req, path, codec).await
         }
     }
@@ -19041,7 +20305,7 @@ pub mod cluster_server {
         missing_docs,
         clippy::wildcard_imports,
         clippy::let_unit_value,
-        clippy::double_must_use
+        clippy::double_must_use,
     )]
     use tonic::codegen::*;
     /// Generated trait containing gRPC methods that should be implemented for use with ClusterServer.
@@ -19062,7 +20326,10 @@ pub mod cluster_server {
         async fn add_learner(
             &self,
             request: tonic::Request<super::AddLearnerRequest>,
-        ) -> std::result::Result<tonic::Response<super::AddLearnerResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::AddLearnerResponse>,
+            tonic::Status,
+        >;
         /// Changes the addresses of a member. It must already answer there, with the data directory in the
         /// membership.
         async fn r#move(
@@ -19089,22 +20356,32 @@ pub mod cluster_server {
         async fn hand_over(
             &self,
             request: tonic::Request<super::HandOverRequest>,
-        ) -> std::result::Result<tonic::Response<super::HandOverResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::HandOverResponse>,
+            tonic::Status,
+        >;
         /// Turns the autopilot on or off, for the whole cluster. Turning it on fails with MEMBER_TOO_OLD
         /// until rule level 6 is in force.
         async fn set_autopilot(
             &self,
             request: tonic::Request<super::SetAutopilotRequest>,
-        ) -> std::result::Result<tonic::Response<super::SetAutopilotResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::SetAutopilotResponse>,
+            tonic::Status,
+        >;
         /// Writes a snapshot on the node that is asked.
         async fn snapshot(
             &self,
             request: tonic::Request<super::SnapshotRequest>,
-        ) -> std::result::Result<tonic::Response<super::SnapshotResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::SnapshotResponse>,
+            tonic::Status,
+        >;
         /// Server streaming response type for the Audit method.
         type AuditStream: tonic::codegen::tokio_stream::Stream<
                 Item = std::result::Result<super::AuditResponse, tonic::Status>,
-            > + std::marker::Send
+            >
+            + std::marker::Send
             + 'static;
         /// Checks all sums and the digest of the node's state.
         ///
@@ -19117,7 +20394,8 @@ pub mod cluster_server {
         /// Server streaming response type for the Backup method.
         type BackupStream: tonic::codegen::tokio_stream::Stream<
                 Item = std::result::Result<super::BackupResponse, tonic::Status>,
-            > + std::marker::Send
+            >
+            + std::marker::Send
             + 'static;
         /// Sends a backup of the whole ledger as one file with checksums. The node writes a snapshot for
         /// it if it has no current one. Fails with OVERLOADED if other backups are running, or if there is
@@ -19129,29 +20407,40 @@ pub mod cluster_server {
         /// Server streaming response type for the BackupChanges method.
         type BackupChangesStream: tonic::codegen::tokio_stream::Stream<
                 Item = std::result::Result<super::BackupChangesResponse, tonic::Status>,
-            > + std::marker::Send
+            >
+            + std::marker::Send
             + 'static;
         /// Like Backup, but the file has only what has changed since an earlier backup. A node that has not
         /// reached that one sends a full backup.
         async fn backup_changes(
             &self,
             request: tonic::Request<super::BackupChangesRequest>,
-        ) -> std::result::Result<tonic::Response<Self::BackupChangesStream>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<Self::BackupChangesStream>,
+            tonic::Status,
+        >;
         /// Reports that a backup is stored and verified. Only then does the cluster count it.
         async fn confirm_backup(
             &self,
             request: tonic::Request<super::ConfirmBackupRequest>,
-        ) -> std::result::Result<tonic::Response<super::ConfirmBackupResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::ConfirmBackupResponse>,
+            tonic::Status,
+        >;
         /// Reports that the caller's folder of backups restores up to now. After the first report, the nodes
         /// warn if there is none for ten minutes. The reports of a province count only on its own nodes.
         async fn confirm_archive(
             &self,
             request: tonic::Request<super::ConfirmArchiveRequest>,
-        ) -> std::result::Result<tonic::Response<super::ConfirmArchiveResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::ConfirmArchiveResponse>,
+            tonic::Status,
+        >;
         /// Server streaming response type for the ReadLog method.
         type ReadLogStream: tonic::codegen::tokio_stream::Stream<
                 Item = std::result::Result<super::ReadLogResponse, tonic::Status>,
-            > + std::marker::Send
+            >
+            + std::marker::Send
             + 'static;
         /// Sends log entries for archives. They bring a restored backup forward to any later index. Fails
         /// with INDEX_COMPACTED if the node no longer keeps all of them.
@@ -19163,18 +20452,27 @@ pub mod cluster_server {
         async fn diagnose(
             &self,
             request: tonic::Request<super::DiagnoseRequest>,
-        ) -> std::result::Result<tonic::Response<super::DiagnoseResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::DiagnoseResponse>,
+            tonic::Status,
+        >;
         /// Creates a link to the node's console. The browser that opens it may see what the caller's
         /// certificate allows, for at most eight hours.
         async fn open_console(
             &self,
             request: tonic::Request<super::OpenConsoleRequest>,
-        ) -> std::result::Result<tonic::Response<super::OpenConsoleResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::OpenConsoleResponse>,
+            tonic::Status,
+        >;
         /// Describes the node and its program. This works before a cluster is formed, too.
         async fn server_info(
             &self,
             request: tonic::Request<super::ServerInfoRequest>,
-        ) -> std::result::Result<tonic::Response<super::ServerInfoResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::ServerInfoResponse>,
+            tonic::Status,
+        >;
     }
     /// Forms the cluster, changes its members, and shows its status.
     #[derive(Debug)]
@@ -19198,7 +20496,10 @@ pub mod cluster_server {
                 max_encoding_message_size: None,
             }
         }
-        pub fn with_interceptor<F>(inner: T, interceptor: F) -> InterceptedService<Self, F>
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> InterceptedService<Self, F>
         where
             F: tonic::service::Interceptor,
         {
@@ -19242,7 +20543,10 @@ pub mod cluster_server {
         type Response = http::Response<tonic::body::Body>;
         type Error = std::convert::Infallible;
         type Future = BoxFuture<Self::Response, Self::Error>;
-        fn poll_ready(&mut self, _cx: &mut Context<'_>) -> Poll<std::result::Result<(), Self::Error>> {
+        fn poll_ready(
+            &mut self,
+            _cx: &mut Context<'_>,
+        ) -> Poll<std::result::Result<(), Self::Error>> {
             Poll::Ready(Ok(()))
         }
         fn call(&mut self, req: http::Request<B>) -> Self::Future {
@@ -19250,12 +20554,21 @@ pub mod cluster_server {
                 "/gongji.v1.Cluster/Init" => {
                     #[allow(non_camel_case_types)]
                     struct InitSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::InitRequest> for InitSvc<T> {
+                    impl<T: Cluster> tonic::server::UnaryService<super::InitRequest>
+                    for InitSvc<T> {
                         type Response = super::InitResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::InitRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::InitRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Cluster>::init(&inner, request).await };
+                            let fut = async move {
+                                <T as Cluster>::init(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -19284,12 +20597,21 @@ pub mod cluster_server {
                 "/gongji.v1.Cluster/Status" => {
                     #[allow(non_camel_case_types)]
                     struct StatusSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::StatusRequest> for StatusSvc<T> {
+                    impl<T: Cluster> tonic::server::UnaryService<super::StatusRequest>
+                    for StatusSvc<T> {
                         type Response = super::StatusResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::StatusRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::StatusRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Cluster>::status(&inner, request).await };
+                            let fut = async move {
+                                <T as Cluster>::status(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -19318,15 +20640,23 @@ pub mod cluster_server {
                 "/gongji.v1.Cluster/AddLearner" => {
                     #[allow(non_camel_case_types)]
                     struct AddLearnerSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::AddLearnerRequest> for AddLearnerSvc<T> {
+                    impl<
+                        T: Cluster,
+                    > tonic::server::UnaryService<super::AddLearnerRequest>
+                    for AddLearnerSvc<T> {
                         type Response = super::AddLearnerResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::AddLearnerRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Cluster>::add_learner(&inner, request).await };
+                            let fut = async move {
+                                <T as Cluster>::add_learner(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -19355,12 +20685,21 @@ pub mod cluster_server {
                 "/gongji.v1.Cluster/Move" => {
                     #[allow(non_camel_case_types)]
                     struct MoveSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::MoveRequest> for MoveSvc<T> {
+                    impl<T: Cluster> tonic::server::UnaryService<super::MoveRequest>
+                    for MoveSvc<T> {
                         type Response = super::MoveResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::MoveRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::MoveRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Cluster>::r#move(&inner, request).await };
+                            let fut = async move {
+                                <T as Cluster>::r#move(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -19389,12 +20728,21 @@ pub mod cluster_server {
                 "/gongji.v1.Cluster/Promote" => {
                     #[allow(non_camel_case_types)]
                     struct PromoteSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::PromoteRequest> for PromoteSvc<T> {
+                    impl<T: Cluster> tonic::server::UnaryService<super::PromoteRequest>
+                    for PromoteSvc<T> {
                         type Response = super::PromoteResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::PromoteRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::PromoteRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Cluster>::promote(&inner, request).await };
+                            let fut = async move {
+                                <T as Cluster>::promote(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -19423,12 +20771,21 @@ pub mod cluster_server {
                 "/gongji.v1.Cluster/Demote" => {
                     #[allow(non_camel_case_types)]
                     struct DemoteSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::DemoteRequest> for DemoteSvc<T> {
+                    impl<T: Cluster> tonic::server::UnaryService<super::DemoteRequest>
+                    for DemoteSvc<T> {
                         type Response = super::DemoteResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::DemoteRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::DemoteRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Cluster>::demote(&inner, request).await };
+                            let fut = async move {
+                                <T as Cluster>::demote(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -19457,12 +20814,21 @@ pub mod cluster_server {
                 "/gongji.v1.Cluster/Remove" => {
                     #[allow(non_camel_case_types)]
                     struct RemoveSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::RemoveRequest> for RemoveSvc<T> {
+                    impl<T: Cluster> tonic::server::UnaryService<super::RemoveRequest>
+                    for RemoveSvc<T> {
                         type Response = super::RemoveResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::RemoveRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::RemoveRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Cluster>::remove(&inner, request).await };
+                            let fut = async move {
+                                <T as Cluster>::remove(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -19491,12 +20857,21 @@ pub mod cluster_server {
                 "/gongji.v1.Cluster/HandOver" => {
                     #[allow(non_camel_case_types)]
                     struct HandOverSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::HandOverRequest> for HandOverSvc<T> {
+                    impl<T: Cluster> tonic::server::UnaryService<super::HandOverRequest>
+                    for HandOverSvc<T> {
                         type Response = super::HandOverResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::HandOverRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::HandOverRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Cluster>::hand_over(&inner, request).await };
+                            let fut = async move {
+                                <T as Cluster>::hand_over(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -19525,15 +20900,23 @@ pub mod cluster_server {
                 "/gongji.v1.Cluster/SetAutopilot" => {
                     #[allow(non_camel_case_types)]
                     struct SetAutopilotSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::SetAutopilotRequest> for SetAutopilotSvc<T> {
+                    impl<
+                        T: Cluster,
+                    > tonic::server::UnaryService<super::SetAutopilotRequest>
+                    for SetAutopilotSvc<T> {
                         type Response = super::SetAutopilotResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::SetAutopilotRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Cluster>::set_autopilot(&inner, request).await };
+                            let fut = async move {
+                                <T as Cluster>::set_autopilot(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -19562,12 +20945,21 @@ pub mod cluster_server {
                 "/gongji.v1.Cluster/Snapshot" => {
                     #[allow(non_camel_case_types)]
                     struct SnapshotSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::SnapshotRequest> for SnapshotSvc<T> {
+                    impl<T: Cluster> tonic::server::UnaryService<super::SnapshotRequest>
+                    for SnapshotSvc<T> {
                         type Response = super::SnapshotResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::SnapshotRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::SnapshotRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Cluster>::snapshot(&inner, request).await };
+                            let fut = async move {
+                                <T as Cluster>::snapshot(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -19596,13 +20988,24 @@ pub mod cluster_server {
                 "/gongji.v1.Cluster/Audit" => {
                     #[allow(non_camel_case_types)]
                     struct AuditSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::ServerStreamingService<super::AuditRequest> for AuditSvc<T> {
+                    impl<
+                        T: Cluster,
+                    > tonic::server::ServerStreamingService<super::AuditRequest>
+                    for AuditSvc<T> {
                         type Response = super::AuditResponse;
                         type ResponseStream = T::AuditStream;
-                        type Future = BoxFuture<tonic::Response<Self::ResponseStream>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::AuditRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::ResponseStream>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::AuditRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Cluster>::audit(&inner, request).await };
+                            let fut = async move {
+                                <T as Cluster>::audit(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -19631,13 +21034,24 @@ pub mod cluster_server {
                 "/gongji.v1.Cluster/Backup" => {
                     #[allow(non_camel_case_types)]
                     struct BackupSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::ServerStreamingService<super::BackupRequest> for BackupSvc<T> {
+                    impl<
+                        T: Cluster,
+                    > tonic::server::ServerStreamingService<super::BackupRequest>
+                    for BackupSvc<T> {
                         type Response = super::BackupResponse;
                         type ResponseStream = T::BackupStream;
-                        type Future = BoxFuture<tonic::Response<Self::ResponseStream>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::BackupRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::ResponseStream>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::BackupRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Cluster>::backup(&inner, request).await };
+                            let fut = async move {
+                                <T as Cluster>::backup(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -19666,16 +21080,24 @@ pub mod cluster_server {
                 "/gongji.v1.Cluster/BackupChanges" => {
                     #[allow(non_camel_case_types)]
                     struct BackupChangesSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::ServerStreamingService<super::BackupChangesRequest> for BackupChangesSvc<T> {
+                    impl<
+                        T: Cluster,
+                    > tonic::server::ServerStreamingService<super::BackupChangesRequest>
+                    for BackupChangesSvc<T> {
                         type Response = super::BackupChangesResponse;
                         type ResponseStream = T::BackupChangesStream;
-                        type Future = BoxFuture<tonic::Response<Self::ResponseStream>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::ResponseStream>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::BackupChangesRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Cluster>::backup_changes(&inner, request).await };
+                            let fut = async move {
+                                <T as Cluster>::backup_changes(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -19704,15 +21126,23 @@ pub mod cluster_server {
                 "/gongji.v1.Cluster/ConfirmBackup" => {
                     #[allow(non_camel_case_types)]
                     struct ConfirmBackupSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::ConfirmBackupRequest> for ConfirmBackupSvc<T> {
+                    impl<
+                        T: Cluster,
+                    > tonic::server::UnaryService<super::ConfirmBackupRequest>
+                    for ConfirmBackupSvc<T> {
                         type Response = super::ConfirmBackupResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ConfirmBackupRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Cluster>::confirm_backup(&inner, request).await };
+                            let fut = async move {
+                                <T as Cluster>::confirm_backup(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -19741,15 +21171,23 @@ pub mod cluster_server {
                 "/gongji.v1.Cluster/ConfirmArchive" => {
                     #[allow(non_camel_case_types)]
                     struct ConfirmArchiveSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::ConfirmArchiveRequest> for ConfirmArchiveSvc<T> {
+                    impl<
+                        T: Cluster,
+                    > tonic::server::UnaryService<super::ConfirmArchiveRequest>
+                    for ConfirmArchiveSvc<T> {
                         type Response = super::ConfirmArchiveResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ConfirmArchiveRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Cluster>::confirm_archive(&inner, request).await };
+                            let fut = async move {
+                                <T as Cluster>::confirm_archive(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -19778,13 +21216,24 @@ pub mod cluster_server {
                 "/gongji.v1.Cluster/ReadLog" => {
                     #[allow(non_camel_case_types)]
                     struct ReadLogSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::ServerStreamingService<super::ReadLogRequest> for ReadLogSvc<T> {
+                    impl<
+                        T: Cluster,
+                    > tonic::server::ServerStreamingService<super::ReadLogRequest>
+                    for ReadLogSvc<T> {
                         type Response = super::ReadLogResponse;
                         type ResponseStream = T::ReadLogStream;
-                        type Future = BoxFuture<tonic::Response<Self::ResponseStream>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::ReadLogRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::ResponseStream>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ReadLogRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Cluster>::read_log(&inner, request).await };
+                            let fut = async move {
+                                <T as Cluster>::read_log(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -19813,12 +21262,21 @@ pub mod cluster_server {
                 "/gongji.v1.Cluster/Diagnose" => {
                     #[allow(non_camel_case_types)]
                     struct DiagnoseSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::DiagnoseRequest> for DiagnoseSvc<T> {
+                    impl<T: Cluster> tonic::server::UnaryService<super::DiagnoseRequest>
+                    for DiagnoseSvc<T> {
                         type Response = super::DiagnoseResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::DiagnoseRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::DiagnoseRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Cluster>::diagnose(&inner, request).await };
+                            let fut = async move {
+                                <T as Cluster>::diagnose(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -19847,15 +21305,23 @@ pub mod cluster_server {
                 "/gongji.v1.Cluster/OpenConsole" => {
                     #[allow(non_camel_case_types)]
                     struct OpenConsoleSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::OpenConsoleRequest> for OpenConsoleSvc<T> {
+                    impl<
+                        T: Cluster,
+                    > tonic::server::UnaryService<super::OpenConsoleRequest>
+                    for OpenConsoleSvc<T> {
                         type Response = super::OpenConsoleResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::OpenConsoleRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Cluster>::open_console(&inner, request).await };
+                            let fut = async move {
+                                <T as Cluster>::open_console(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -19884,15 +21350,23 @@ pub mod cluster_server {
                 "/gongji.v1.Cluster/ServerInfo" => {
                     #[allow(non_camel_case_types)]
                     struct ServerInfoSvc<T: Cluster>(pub Arc<T>);
-                    impl<T: Cluster> tonic::server::UnaryService<super::ServerInfoRequest> for ServerInfoSvc<T> {
+                    impl<
+                        T: Cluster,
+                    > tonic::server::UnaryService<super::ServerInfoRequest>
+                    for ServerInfoSvc<T> {
                         type Response = super::ServerInfoResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ServerInfoRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Cluster>::server_info(&inner, request).await };
+                            let fut = async move {
+                                <T as Cluster>::server_info(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -19918,13 +21392,25 @@ pub mod cluster_server {
                     };
                     Box::pin(fut)
                 }
-                _ => Box::pin(async move {
-                    let mut response = http::Response::new(tonic::body::Body::default());
-                    let headers = response.headers_mut();
-                    headers.insert(tonic::Status::GRPC_STATUS, (tonic::Code::Unimplemented as i32).into());
-                    headers.insert(http::header::CONTENT_TYPE, tonic::metadata::GRPC_CONTENT_TYPE);
-                    Ok(response)
-                }),
+                _ => {
+                    Box::pin(async move {
+                        let mut response = http::Response::new(
+                            tonic::body::Body::default(),
+                        );
+                        let headers = response.headers_mut();
+                        headers
+                            .insert(
+                                tonic::Status::GRPC_STATUS,
+                                (tonic::Code::Unimplemented as i32).into(),
+                            );
+                        headers
+                            .insert(
+                                http::header::CONTENT_TYPE,
+                                tonic::metadata::GRPC_CONTENT_TYPE,
+                            );
+                        Ok(response)
+                    })
+                }
             }
         }
     }
@@ -21023,10 +22509,10 @@ pub mod peer_client {
         missing_docs,
         clippy::wildcard_imports,
         clippy::let_unit_value,
-        clippy::double_must_use
+        clippy::double_must_use,
     )]
-    use tonic::codegen::http::Uri;
     use tonic::codegen::*;
+    use tonic::codegen::http::Uri;
     /// Messages between two nodes. A message for another cluster or another node fails with
     /// FAILED_PRECONDITION and the reason WRONG_CLUSTER or WRONG_NODE.
     #[derive(Debug, Clone)]
@@ -21059,18 +22545,22 @@ pub mod peer_client {
             let inner = tonic::client::Grpc::with_origin(inner, origin);
             Self { inner }
         }
-        pub fn with_interceptor<F>(inner: T, interceptor: F) -> PeerClient<InterceptedService<T, F>>
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> PeerClient<InterceptedService<T, F>>
         where
             F: tonic::service::Interceptor,
             T::ResponseBody: Default,
             T: tonic::codegen::Service<
-                    http::Request<tonic::body::Body>,
-                    Response = http::Response<
-                        <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
-                    >,
+                http::Request<tonic::body::Body>,
+                Response = http::Response<
+                    <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
                 >,
-            <T as tonic::codegen::Service<http::Request<tonic::body::Body>>>::Error:
-                Into<StdError> + std::marker::Send + std::marker::Sync,
+            >,
+            <T as tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+            >>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
         {
             PeerClient::new(InterceptedService::new(inner, interceptor))
         }
@@ -21113,7 +22603,11 @@ pub mod peer_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::checked::Checked::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/Append");
             let mut req = request.into_request();
@@ -21123,7 +22617,9 @@ pub mod peer_client {
         /// Raft: appends entries without waiting for each response.
         pub async fn append_stream(
             &mut self,
-            request: impl tonic::IntoStreamingRequest<Message = super::AppendStreamRequest>,
+            request: impl tonic::IntoStreamingRequest<
+                Message = super::AppendStreamRequest,
+            >,
         ) -> std::result::Result<
             tonic::Response<tonic::codec::Streaming<super::AppendStreamResponse>>,
             tonic::Status,
@@ -21131,11 +22627,18 @@ pub mod peer_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::checked::Checked::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/AppendStream");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Peer/AppendStream",
+            );
             let mut req = request.into_streaming_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Peer", "AppendStream"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Peer", "AppendStream"));
             self.inner.streaming(req, path, codec).await
         }
         /// Raft: asks for a vote.
@@ -21146,7 +22649,11 @@ pub mod peer_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::checked::Checked::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/Vote");
             let mut req = request.into_request();
@@ -21157,11 +22664,18 @@ pub mod peer_client {
         pub async fn pre_vote(
             &mut self,
             request: impl tonic::IntoRequest<super::PreVoteRequest>,
-        ) -> std::result::Result<tonic::Response<super::PreVoteResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::PreVoteResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::checked::Checked::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/PreVote");
             let mut req = request.into_request();
@@ -21172,56 +22686,95 @@ pub mod peer_client {
         pub async fn transfer_leader(
             &mut self,
             request: impl tonic::IntoRequest<super::TransferLeaderRequest>,
-        ) -> std::result::Result<tonic::Response<super::TransferLeaderResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::TransferLeaderResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::checked::Checked::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/TransferLeader");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Peer/TransferLeader",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Peer", "TransferLeader"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Peer", "TransferLeader"));
             self.inner.unary(req, path, codec).await
         }
         /// Returns the part of a snapshot that has already arrived.
         pub async fn snapshot_offset(
             &mut self,
             request: impl tonic::IntoRequest<super::SnapshotOffsetRequest>,
-        ) -> std::result::Result<tonic::Response<super::SnapshotOffsetResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::SnapshotOffsetResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::checked::Checked::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/SnapshotOffset");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Peer/SnapshotOffset",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Peer", "SnapshotOffset"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Peer", "SnapshotOffset"));
             self.inner.unary(req, path, codec).await
         }
         /// Sends a snapshot in pieces, beginning at the offset from SnapshotOffset.
         pub async fn install_snapshot(
             &mut self,
-            request: impl tonic::IntoStreamingRequest<Message = super::InstallSnapshotRequest>,
-        ) -> std::result::Result<tonic::Response<super::InstallSnapshotResponse>, tonic::Status> {
+            request: impl tonic::IntoStreamingRequest<
+                Message = super::InstallSnapshotRequest,
+            >,
+        ) -> std::result::Result<
+            tonic::Response<super::InstallSnapshotResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::checked::Checked::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/InstallSnapshot");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Peer/InstallSnapshot",
+            );
             let mut req = request.into_streaming_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Peer", "InstallSnapshot"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Peer", "InstallSnapshot"));
             self.inner.client_streaming(req, path, codec).await
         }
         /// Returns the names and digests of some parts of a snapshot that the node is sending.
         pub async fn list_parts(
             &mut self,
             request: impl tonic::IntoRequest<super::ListPartsRequest>,
-        ) -> std::result::Result<tonic::Response<super::ListPartsResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::ListPartsResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::checked::Checked::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/ListParts");
             let mut req = request.into_request();
@@ -21232,11 +22785,18 @@ pub mod peer_client {
         pub async fn get_parts(
             &mut self,
             request: impl tonic::IntoRequest<super::GetPartsRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetPartsResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetPartsResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::checked::Checked::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/GetParts");
             let mut req = request.into_request();
@@ -21254,24 +22814,40 @@ pub mod peer_client {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::checked::Checked::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/GetSnapshot");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Peer/GetSnapshot",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Peer", "GetSnapshot"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Peer", "GetSnapshot"));
             self.inner.server_streaming(req, path, codec).await
         }
         /// Returns records of the journal as they are stored, for a node whose own are damaged.
         pub async fn get_records(
             &mut self,
             request: impl tonic::IntoRequest<super::GetRecordsRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetRecordsResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetRecordsResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::checked::Checked::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/GetRecords");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Peer/GetRecords",
+            );
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Peer", "GetRecords"));
             self.inner.unary(req, path, codec).await
@@ -21280,28 +22856,47 @@ pub mod peer_client {
         pub async fn describe_log(
             &mut self,
             request: impl tonic::IntoRequest<super::DescribeLogRequest>,
-        ) -> std::result::Result<tonic::Response<super::DescribeLogResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::DescribeLogResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::checked::Checked::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/DescribeLog");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Peer/DescribeLog",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Peer", "DescribeLog"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Peer", "DescribeLog"));
             self.inner.unary(req, path, codec).await
         }
         /// Returns entries of the Raft log, for a node whose own are damaged. A starting node answers, too.
         pub async fn get_entries(
             &mut self,
             request: impl tonic::IntoRequest<super::GetEntriesRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetEntriesResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetEntriesResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::checked::Checked::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/GetEntries");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Peer/GetEntries",
+            );
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Peer", "GetEntries"));
             self.inner.unary(req, path, codec).await
@@ -21310,26 +22905,43 @@ pub mod peer_client {
         pub async fn report_overruled(
             &mut self,
             request: impl tonic::IntoRequest<super::ReportOverruledRequest>,
-        ) -> std::result::Result<tonic::Response<super::ReportOverruledResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::ReportOverruledResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::checked::Checked::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/ReportOverruled");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Peer/ReportOverruled",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Peer", "ReportOverruled"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Peer", "ReportOverruled"));
             self.inner.unary(req, path, codec).await
         }
         /// Forwards transactions to the leader.
         pub async fn propose(
             &mut self,
             request: impl tonic::IntoRequest<super::ProposeRequest>,
-        ) -> std::result::Result<tonic::Response<super::ProposeResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::ProposeResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::checked::Checked::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/Propose");
             let mut req = request.into_request();
@@ -21340,11 +22952,18 @@ pub mod peer_client {
         pub async fn read_index(
             &mut self,
             request: impl tonic::IntoRequest<super::ReadIndexRequest>,
-        ) -> std::result::Result<tonic::Response<super::ReadIndexResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::ReadIndexResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::checked::Checked::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/ReadIndex");
             let mut req = request.into_request();
@@ -21355,13 +22974,22 @@ pub mod peer_client {
         pub async fn node_status(
             &mut self,
             request: impl tonic::IntoRequest<super::NodeStatusRequest>,
-        ) -> std::result::Result<tonic::Response<super::NodeStatusResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::NodeStatusResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::checked::Checked::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/NodeStatus");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Peer/NodeStatus",
+            );
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Peer", "NodeStatus"));
             self.inner.unary(req, path, codec).await
@@ -21370,26 +22998,43 @@ pub mod peer_client {
         pub async fn revocation_lists(
             &mut self,
             request: impl tonic::IntoRequest<super::RevocationListsRequest>,
-        ) -> std::result::Result<tonic::Response<super::RevocationListsResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::RevocationListsResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::checked::Checked::default();
-            let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/RevocationLists");
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Peer/RevocationLists",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("gongji.v1.Peer", "RevocationLists"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Peer", "RevocationLists"));
             self.inner.unary(req, path, codec).await
         }
         /// Signs the root of the tree over all log entries.
         pub async fn sign_head(
             &mut self,
             request: impl tonic::IntoRequest<super::SignHeadRequest>,
-        ) -> std::result::Result<tonic::Response<super::SignHeadResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::SignHeadResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::checked::Checked::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/SignHead");
             let mut req = request.into_request();
@@ -21400,11 +23045,18 @@ pub mod peer_client {
         pub async fn get_tree(
             &mut self,
             request: impl tonic::IntoRequest<super::GetTreeRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetTreeResponse>, tonic::Status> {
+        ) -> std::result::Result<
+            tonic::Response<super::GetTreeResponse>,
+            tonic::Status,
+        > {
             self.inner
                 .ready()
                 .await
-                .map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = crate::checked::Checked::default();
             let path = http::uri::PathAndQuery::from_static("/gongji.v1.Peer/GetTree");
             let mut req = request.into_request();
@@ -21421,7 +23073,7 @@ pub mod peer_server {
         missing_docs,
         clippy::wildcard_imports,
         clippy::let_unit_value,
-        clippy::double_must_use
+        clippy::double_must_use,
     )]
     use tonic::codegen::*;
     /// Generated trait containing gRPC methods that should be implemented for use with PeerServer.
@@ -21435,13 +23087,17 @@ pub mod peer_server {
         /// Server streaming response type for the AppendStream method.
         type AppendStreamStream: tonic::codegen::tokio_stream::Stream<
                 Item = std::result::Result<super::AppendStreamResponse, tonic::Status>,
-            > + std::marker::Send
+            >
+            + std::marker::Send
             + 'static;
         /// Raft: appends entries without waiting for each response.
         async fn append_stream(
             &self,
             request: tonic::Request<tonic::Streaming<super::AppendStreamRequest>>,
-        ) -> std::result::Result<tonic::Response<Self::AppendStreamStream>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<Self::AppendStreamStream>,
+            tonic::Status,
+        >;
         /// Raft: asks for a vote.
         async fn vote(
             &self,
@@ -21456,57 +23112,88 @@ pub mod peer_server {
         async fn transfer_leader(
             &self,
             request: tonic::Request<super::TransferLeaderRequest>,
-        ) -> std::result::Result<tonic::Response<super::TransferLeaderResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::TransferLeaderResponse>,
+            tonic::Status,
+        >;
         /// Returns the part of a snapshot that has already arrived.
         async fn snapshot_offset(
             &self,
             request: tonic::Request<super::SnapshotOffsetRequest>,
-        ) -> std::result::Result<tonic::Response<super::SnapshotOffsetResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::SnapshotOffsetResponse>,
+            tonic::Status,
+        >;
         /// Sends a snapshot in pieces, beginning at the offset from SnapshotOffset.
         async fn install_snapshot(
             &self,
             request: tonic::Request<tonic::Streaming<super::InstallSnapshotRequest>>,
-        ) -> std::result::Result<tonic::Response<super::InstallSnapshotResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::InstallSnapshotResponse>,
+            tonic::Status,
+        >;
         /// Returns the names and digests of some parts of a snapshot that the node is sending.
         async fn list_parts(
             &self,
             request: tonic::Request<super::ListPartsRequest>,
-        ) -> std::result::Result<tonic::Response<super::ListPartsResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::ListPartsResponse>,
+            tonic::Status,
+        >;
         /// Returns the parts with these names and digests, as far as the node has them.
         async fn get_parts(
             &self,
             request: tonic::Request<super::GetPartsRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetPartsResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::GetPartsResponse>,
+            tonic::Status,
+        >;
         /// Server streaming response type for the GetSnapshot method.
         type GetSnapshotStream: tonic::codegen::tokio_stream::Stream<
                 Item = std::result::Result<super::GetSnapshotResponse, tonic::Status>,
-            > + std::marker::Send
+            >
+            + std::marker::Send
             + 'static;
         /// Returns the list of a snapshot's pages in pieces, for a node whose state or log is damaged.
         async fn get_snapshot(
             &self,
             request: tonic::Request<super::GetSnapshotRequest>,
-        ) -> std::result::Result<tonic::Response<Self::GetSnapshotStream>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<Self::GetSnapshotStream>,
+            tonic::Status,
+        >;
         /// Returns records of the journal as they are stored, for a node whose own are damaged.
         async fn get_records(
             &self,
             request: tonic::Request<super::GetRecordsRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetRecordsResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::GetRecordsResponse>,
+            tonic::Status,
+        >;
         /// Says how the node's Raft log ends, for a node whose own is damaged. A starting node answers, too.
         async fn describe_log(
             &self,
             request: tonic::Request<super::DescribeLogRequest>,
-        ) -> std::result::Result<tonic::Response<super::DescribeLogResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::DescribeLogResponse>,
+            tonic::Status,
+        >;
         /// Returns entries of the Raft log, for a node whose own are damaged. A starting node answers, too.
         async fn get_entries(
             &self,
             request: tonic::Request<super::GetEntriesRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetEntriesResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::GetEntriesResponse>,
+            tonic::Status,
+        >;
         /// Reports that the leader's log lacks entries which the sender has applied. The sender then stops.
         async fn report_overruled(
             &self,
             request: tonic::Request<super::ReportOverruledRequest>,
-        ) -> std::result::Result<tonic::Response<super::ReportOverruledResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::ReportOverruledResponse>,
+            tonic::Status,
+        >;
         /// Forwards transactions to the leader.
         async fn propose(
             &self,
@@ -21516,22 +23203,34 @@ pub mod peer_server {
         async fn read_index(
             &self,
             request: tonic::Request<super::ReadIndexRequest>,
-        ) -> std::result::Result<tonic::Response<super::ReadIndexResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::ReadIndexResponse>,
+            tonic::Status,
+        >;
         /// Returns the node's status, and its digest at an index.
         async fn node_status(
             &self,
             request: tonic::Request<super::NodeStatusRequest>,
-        ) -> std::result::Result<tonic::Response<super::NodeStatusResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::NodeStatusResponse>,
+            tonic::Status,
+        >;
         /// Returns the revocation lists that are in force on the node.
         async fn revocation_lists(
             &self,
             request: tonic::Request<super::RevocationListsRequest>,
-        ) -> std::result::Result<tonic::Response<super::RevocationListsResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::RevocationListsResponse>,
+            tonic::Status,
+        >;
         /// Signs the root of the tree over all log entries.
         async fn sign_head(
             &self,
             request: tonic::Request<super::SignHeadRequest>,
-        ) -> std::result::Result<tonic::Response<super::SignHeadResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::SignHeadResponse>,
+            tonic::Status,
+        >;
         /// Returns the hashes with which a node that lacks old entries continues the tree.
         async fn get_tree(
             &self,
@@ -21561,7 +23260,10 @@ pub mod peer_server {
                 max_encoding_message_size: None,
             }
         }
-        pub fn with_interceptor<F>(inner: T, interceptor: F) -> InterceptedService<Self, F>
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> InterceptedService<Self, F>
         where
             F: tonic::service::Interceptor,
         {
@@ -21605,7 +23307,10 @@ pub mod peer_server {
         type Response = http::Response<tonic::body::Body>;
         type Error = std::convert::Infallible;
         type Future = BoxFuture<Self::Response, Self::Error>;
-        fn poll_ready(&mut self, _cx: &mut Context<'_>) -> Poll<std::result::Result<(), Self::Error>> {
+        fn poll_ready(
+            &mut self,
+            _cx: &mut Context<'_>,
+        ) -> Poll<std::result::Result<(), Self::Error>> {
             Poll::Ready(Ok(()))
         }
         fn call(&mut self, req: http::Request<B>) -> Self::Future {
@@ -21613,12 +23318,21 @@ pub mod peer_server {
                 "/gongji.v1.Peer/Append" => {
                     #[allow(non_camel_case_types)]
                     struct AppendSvc<T: Peer>(pub Arc<T>);
-                    impl<T: Peer> tonic::server::UnaryService<super::AppendRequest> for AppendSvc<T> {
+                    impl<T: Peer> tonic::server::UnaryService<super::AppendRequest>
+                    for AppendSvc<T> {
                         type Response = super::AppendResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::AppendRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::AppendRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Peer>::append(&inner, request).await };
+                            let fut = async move {
+                                <T as Peer>::append(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -21647,16 +23361,26 @@ pub mod peer_server {
                 "/gongji.v1.Peer/AppendStream" => {
                     #[allow(non_camel_case_types)]
                     struct AppendStreamSvc<T: Peer>(pub Arc<T>);
-                    impl<T: Peer> tonic::server::StreamingService<super::AppendStreamRequest> for AppendStreamSvc<T> {
+                    impl<
+                        T: Peer,
+                    > tonic::server::StreamingService<super::AppendStreamRequest>
+                    for AppendStreamSvc<T> {
                         type Response = super::AppendStreamResponse;
                         type ResponseStream = T::AppendStreamStream;
-                        type Future = BoxFuture<tonic::Response<Self::ResponseStream>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::ResponseStream>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
-                            request: tonic::Request<tonic::Streaming<super::AppendStreamRequest>>,
+                            request: tonic::Request<
+                                tonic::Streaming<super::AppendStreamRequest>,
+                            >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Peer>::append_stream(&inner, request).await };
+                            let fut = async move {
+                                <T as Peer>::append_stream(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -21685,12 +23409,21 @@ pub mod peer_server {
                 "/gongji.v1.Peer/Vote" => {
                     #[allow(non_camel_case_types)]
                     struct VoteSvc<T: Peer>(pub Arc<T>);
-                    impl<T: Peer> tonic::server::UnaryService<super::VoteRequest> for VoteSvc<T> {
+                    impl<T: Peer> tonic::server::UnaryService<super::VoteRequest>
+                    for VoteSvc<T> {
                         type Response = super::VoteResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::VoteRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::VoteRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Peer>::vote(&inner, request).await };
+                            let fut = async move {
+                                <T as Peer>::vote(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -21719,12 +23452,21 @@ pub mod peer_server {
                 "/gongji.v1.Peer/PreVote" => {
                     #[allow(non_camel_case_types)]
                     struct PreVoteSvc<T: Peer>(pub Arc<T>);
-                    impl<T: Peer> tonic::server::UnaryService<super::PreVoteRequest> for PreVoteSvc<T> {
+                    impl<T: Peer> tonic::server::UnaryService<super::PreVoteRequest>
+                    for PreVoteSvc<T> {
                         type Response = super::PreVoteResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::PreVoteRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::PreVoteRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Peer>::pre_vote(&inner, request).await };
+                            let fut = async move {
+                                <T as Peer>::pre_vote(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -21753,15 +23495,23 @@ pub mod peer_server {
                 "/gongji.v1.Peer/TransferLeader" => {
                     #[allow(non_camel_case_types)]
                     struct TransferLeaderSvc<T: Peer>(pub Arc<T>);
-                    impl<T: Peer> tonic::server::UnaryService<super::TransferLeaderRequest> for TransferLeaderSvc<T> {
+                    impl<
+                        T: Peer,
+                    > tonic::server::UnaryService<super::TransferLeaderRequest>
+                    for TransferLeaderSvc<T> {
                         type Response = super::TransferLeaderResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::TransferLeaderRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Peer>::transfer_leader(&inner, request).await };
+                            let fut = async move {
+                                <T as Peer>::transfer_leader(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -21790,15 +23540,23 @@ pub mod peer_server {
                 "/gongji.v1.Peer/SnapshotOffset" => {
                     #[allow(non_camel_case_types)]
                     struct SnapshotOffsetSvc<T: Peer>(pub Arc<T>);
-                    impl<T: Peer> tonic::server::UnaryService<super::SnapshotOffsetRequest> for SnapshotOffsetSvc<T> {
+                    impl<
+                        T: Peer,
+                    > tonic::server::UnaryService<super::SnapshotOffsetRequest>
+                    for SnapshotOffsetSvc<T> {
                         type Response = super::SnapshotOffsetResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::SnapshotOffsetRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Peer>::snapshot_offset(&inner, request).await };
+                            let fut = async move {
+                                <T as Peer>::snapshot_offset(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -21827,15 +23585,26 @@ pub mod peer_server {
                 "/gongji.v1.Peer/InstallSnapshot" => {
                     #[allow(non_camel_case_types)]
                     struct InstallSnapshotSvc<T: Peer>(pub Arc<T>);
-                    impl<T: Peer> tonic::server::ClientStreamingService<super::InstallSnapshotRequest> for InstallSnapshotSvc<T> {
+                    impl<
+                        T: Peer,
+                    > tonic::server::ClientStreamingService<
+                        super::InstallSnapshotRequest,
+                    > for InstallSnapshotSvc<T> {
                         type Response = super::InstallSnapshotResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
-                            request: tonic::Request<tonic::Streaming<super::InstallSnapshotRequest>>,
+                            request: tonic::Request<
+                                tonic::Streaming<super::InstallSnapshotRequest>,
+                            >,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Peer>::install_snapshot(&inner, request).await };
+                            let fut = async move {
+                                <T as Peer>::install_snapshot(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -21864,12 +23633,21 @@ pub mod peer_server {
                 "/gongji.v1.Peer/ListParts" => {
                     #[allow(non_camel_case_types)]
                     struct ListPartsSvc<T: Peer>(pub Arc<T>);
-                    impl<T: Peer> tonic::server::UnaryService<super::ListPartsRequest> for ListPartsSvc<T> {
+                    impl<T: Peer> tonic::server::UnaryService<super::ListPartsRequest>
+                    for ListPartsSvc<T> {
                         type Response = super::ListPartsResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::ListPartsRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ListPartsRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Peer>::list_parts(&inner, request).await };
+                            let fut = async move {
+                                <T as Peer>::list_parts(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -21898,12 +23676,21 @@ pub mod peer_server {
                 "/gongji.v1.Peer/GetParts" => {
                     #[allow(non_camel_case_types)]
                     struct GetPartsSvc<T: Peer>(pub Arc<T>);
-                    impl<T: Peer> tonic::server::UnaryService<super::GetPartsRequest> for GetPartsSvc<T> {
+                    impl<T: Peer> tonic::server::UnaryService<super::GetPartsRequest>
+                    for GetPartsSvc<T> {
                         type Response = super::GetPartsResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::GetPartsRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::GetPartsRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Peer>::get_parts(&inner, request).await };
+                            let fut = async move {
+                                <T as Peer>::get_parts(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -21932,16 +23719,24 @@ pub mod peer_server {
                 "/gongji.v1.Peer/GetSnapshot" => {
                     #[allow(non_camel_case_types)]
                     struct GetSnapshotSvc<T: Peer>(pub Arc<T>);
-                    impl<T: Peer> tonic::server::ServerStreamingService<super::GetSnapshotRequest> for GetSnapshotSvc<T> {
+                    impl<
+                        T: Peer,
+                    > tonic::server::ServerStreamingService<super::GetSnapshotRequest>
+                    for GetSnapshotSvc<T> {
                         type Response = super::GetSnapshotResponse;
                         type ResponseStream = T::GetSnapshotStream;
-                        type Future = BoxFuture<tonic::Response<Self::ResponseStream>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::ResponseStream>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::GetSnapshotRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Peer>::get_snapshot(&inner, request).await };
+                            let fut = async move {
+                                <T as Peer>::get_snapshot(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -21970,15 +23765,21 @@ pub mod peer_server {
                 "/gongji.v1.Peer/GetRecords" => {
                     #[allow(non_camel_case_types)]
                     struct GetRecordsSvc<T: Peer>(pub Arc<T>);
-                    impl<T: Peer> tonic::server::UnaryService<super::GetRecordsRequest> for GetRecordsSvc<T> {
+                    impl<T: Peer> tonic::server::UnaryService<super::GetRecordsRequest>
+                    for GetRecordsSvc<T> {
                         type Response = super::GetRecordsResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::GetRecordsRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Peer>::get_records(&inner, request).await };
+                            let fut = async move {
+                                <T as Peer>::get_records(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -22007,15 +23808,21 @@ pub mod peer_server {
                 "/gongji.v1.Peer/DescribeLog" => {
                     #[allow(non_camel_case_types)]
                     struct DescribeLogSvc<T: Peer>(pub Arc<T>);
-                    impl<T: Peer> tonic::server::UnaryService<super::DescribeLogRequest> for DescribeLogSvc<T> {
+                    impl<T: Peer> tonic::server::UnaryService<super::DescribeLogRequest>
+                    for DescribeLogSvc<T> {
                         type Response = super::DescribeLogResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::DescribeLogRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Peer>::describe_log(&inner, request).await };
+                            let fut = async move {
+                                <T as Peer>::describe_log(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -22044,15 +23851,21 @@ pub mod peer_server {
                 "/gongji.v1.Peer/GetEntries" => {
                     #[allow(non_camel_case_types)]
                     struct GetEntriesSvc<T: Peer>(pub Arc<T>);
-                    impl<T: Peer> tonic::server::UnaryService<super::GetEntriesRequest> for GetEntriesSvc<T> {
+                    impl<T: Peer> tonic::server::UnaryService<super::GetEntriesRequest>
+                    for GetEntriesSvc<T> {
                         type Response = super::GetEntriesResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::GetEntriesRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Peer>::get_entries(&inner, request).await };
+                            let fut = async move {
+                                <T as Peer>::get_entries(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -22081,15 +23894,23 @@ pub mod peer_server {
                 "/gongji.v1.Peer/ReportOverruled" => {
                     #[allow(non_camel_case_types)]
                     struct ReportOverruledSvc<T: Peer>(pub Arc<T>);
-                    impl<T: Peer> tonic::server::UnaryService<super::ReportOverruledRequest> for ReportOverruledSvc<T> {
+                    impl<
+                        T: Peer,
+                    > tonic::server::UnaryService<super::ReportOverruledRequest>
+                    for ReportOverruledSvc<T> {
                         type Response = super::ReportOverruledResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::ReportOverruledRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Peer>::report_overruled(&inner, request).await };
+                            let fut = async move {
+                                <T as Peer>::report_overruled(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -22118,12 +23939,21 @@ pub mod peer_server {
                 "/gongji.v1.Peer/Propose" => {
                     #[allow(non_camel_case_types)]
                     struct ProposeSvc<T: Peer>(pub Arc<T>);
-                    impl<T: Peer> tonic::server::UnaryService<super::ProposeRequest> for ProposeSvc<T> {
+                    impl<T: Peer> tonic::server::UnaryService<super::ProposeRequest>
+                    for ProposeSvc<T> {
                         type Response = super::ProposeResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::ProposeRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ProposeRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Peer>::propose(&inner, request).await };
+                            let fut = async move {
+                                <T as Peer>::propose(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -22152,12 +23982,21 @@ pub mod peer_server {
                 "/gongji.v1.Peer/ReadIndex" => {
                     #[allow(non_camel_case_types)]
                     struct ReadIndexSvc<T: Peer>(pub Arc<T>);
-                    impl<T: Peer> tonic::server::UnaryService<super::ReadIndexRequest> for ReadIndexSvc<T> {
+                    impl<T: Peer> tonic::server::UnaryService<super::ReadIndexRequest>
+                    for ReadIndexSvc<T> {
                         type Response = super::ReadIndexResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::ReadIndexRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ReadIndexRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Peer>::read_index(&inner, request).await };
+                            let fut = async move {
+                                <T as Peer>::read_index(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -22186,15 +24025,21 @@ pub mod peer_server {
                 "/gongji.v1.Peer/NodeStatus" => {
                     #[allow(non_camel_case_types)]
                     struct NodeStatusSvc<T: Peer>(pub Arc<T>);
-                    impl<T: Peer> tonic::server::UnaryService<super::NodeStatusRequest> for NodeStatusSvc<T> {
+                    impl<T: Peer> tonic::server::UnaryService<super::NodeStatusRequest>
+                    for NodeStatusSvc<T> {
                         type Response = super::NodeStatusResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::NodeStatusRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Peer>::node_status(&inner, request).await };
+                            let fut = async move {
+                                <T as Peer>::node_status(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -22223,15 +24068,23 @@ pub mod peer_server {
                 "/gongji.v1.Peer/RevocationLists" => {
                     #[allow(non_camel_case_types)]
                     struct RevocationListsSvc<T: Peer>(pub Arc<T>);
-                    impl<T: Peer> tonic::server::UnaryService<super::RevocationListsRequest> for RevocationListsSvc<T> {
+                    impl<
+                        T: Peer,
+                    > tonic::server::UnaryService<super::RevocationListsRequest>
+                    for RevocationListsSvc<T> {
                         type Response = super::RevocationListsResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
                         fn call(
                             &mut self,
                             request: tonic::Request<super::RevocationListsRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Peer>::revocation_lists(&inner, request).await };
+                            let fut = async move {
+                                <T as Peer>::revocation_lists(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -22260,12 +24113,21 @@ pub mod peer_server {
                 "/gongji.v1.Peer/SignHead" => {
                     #[allow(non_camel_case_types)]
                     struct SignHeadSvc<T: Peer>(pub Arc<T>);
-                    impl<T: Peer> tonic::server::UnaryService<super::SignHeadRequest> for SignHeadSvc<T> {
+                    impl<T: Peer> tonic::server::UnaryService<super::SignHeadRequest>
+                    for SignHeadSvc<T> {
                         type Response = super::SignHeadResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::SignHeadRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::SignHeadRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Peer>::sign_head(&inner, request).await };
+                            let fut = async move {
+                                <T as Peer>::sign_head(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -22294,12 +24156,21 @@ pub mod peer_server {
                 "/gongji.v1.Peer/GetTree" => {
                     #[allow(non_camel_case_types)]
                     struct GetTreeSvc<T: Peer>(pub Arc<T>);
-                    impl<T: Peer> tonic::server::UnaryService<super::GetTreeRequest> for GetTreeSvc<T> {
+                    impl<T: Peer> tonic::server::UnaryService<super::GetTreeRequest>
+                    for GetTreeSvc<T> {
                         type Response = super::GetTreeResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::GetTreeRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::GetTreeRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Peer>::get_tree(&inner, request).await };
+                            let fut = async move {
+                                <T as Peer>::get_tree(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -22325,13 +24196,25 @@ pub mod peer_server {
                     };
                     Box::pin(fut)
                 }
-                _ => Box::pin(async move {
-                    let mut response = http::Response::new(tonic::body::Body::default());
-                    let headers = response.headers_mut();
-                    headers.insert(tonic::Status::GRPC_STATUS, (tonic::Code::Unimplemented as i32).into());
-                    headers.insert(http::header::CONTENT_TYPE, tonic::metadata::GRPC_CONTENT_TYPE);
-                    Ok(response)
-                }),
+                _ => {
+                    Box::pin(async move {
+                        let mut response = http::Response::new(
+                            tonic::body::Body::default(),
+                        );
+                        let headers = response.headers_mut();
+                        headers
+                            .insert(
+                                tonic::Status::GRPC_STATUS,
+                                (tonic::Code::Unimplemented as i32).into(),
+                            );
+                        headers
+                            .insert(
+                                http::header::CONTENT_TYPE,
+                                tonic::metadata::GRPC_CONTENT_TYPE,
+                            );
+                        Ok(response)
+                    })
+                }
             }
         }
     }
