@@ -1,11 +1,11 @@
 //! A platform asks what became of its bills and its requests.
 
 use crate::console::get_secure;
-use crate::family::{DAUGHTER, FATHER, HOSPITAL, ZHENGZHOU, bind, yuan};
+use crate::family::{DAUGHTER, FATHER, HOSPITAL, ZHENGZHOU, bind, month, yuan};
 use crate::feed::Fixture;
 use client::v1::query_client::QueryClient;
 use client::v1::{self as pb, transaction::Call};
-use client::{Caller, Error, Outcome, Reason};
+use client::{Caller, Client, Error, Outcome, Reason, Side};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_platform_finds_its_bills_with_their_payments_and_nobody_elses() {
@@ -23,7 +23,7 @@ async fn a_platform_finds_its_bills_with_their_payments_and_nobody_elses() {
     let recovery = pb::Recover { payment: last, amount: Some("20.00".into()), file: "R-1".into() };
     cluster.done(cluster.acting_as(Caller::agency(ZHENGZHOU)).call(recovery)).await;
     let insurer = platform.acting_as(Caller::agency(ZHENGZHOU));
-    let year: u32 = crate::family::month(cluster)[..4].parse().expect("a year");
+    let year: u32 = month(cluster)[..4].parse().expect("a year");
     cluster.set_tariff(ZHENGZHOU, year as u16, "400.00").await;
     let premium = insurer.revise_bill("S/1", 4, FATHER, yuan("400.00"));
     cluster.done(premium.with(|bill| (bill.premium, bill.year) = (pb::Premium::Resident.into(), year))).await;
@@ -103,5 +103,99 @@ async fn a_platform_lists_its_own_refusals_and_a_dry_run_at_an_unknown_instituti
     for line in [r#"institutions_total{province="41"} 1"#, r#"institutions_total{province="32"} 0"#] {
         assert!(metrics.contains(line), "{line} is not in {metrics}");
     }
+    fixture.cluster.node.shutdown().await;
+}
+
+/// Each bill of a person, as a reader sees it.
+async fn rows(reader: &Client, person: &str, side: Side, amount: &str) -> Vec<String> {
+    let bills = reader.bills(person, side).amount(amount).page_size(1).all().await.expect("a list");
+    let row = |bill: &pb::BillRow| {
+        let reasons: Vec<_> = bill
+            .obstacles
+            .iter()
+            .filter(|reason| !reason.relation.is_empty())
+            .map(|reason| reason.reason())
+            .collect();
+        format!(
+            "{:?} {} {} {} {:?} {reasons:?}",
+            bill.bill,
+            bill.amount,
+            bill.aid,
+            bill.recovered,
+            bill.state()
+        )
+    };
+    bills.iter().map(row).collect()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn each_bill_is_one_row_as_it_stands_and_a_donor_sees_and_finds_only_her_part() {
+    let fixture = Fixture::new().await;
+    let cluster = &fixture.cluster;
+    bind(cluster, yuan("500.00")).await;
+    let hospital = cluster.acting_as(Caller::institution(HOSPITAL));
+    for (bill, amounts) in
+        [("A", &["80.00", "120.00", "60.00", "0.00"][..]), ("B", &["300.00", "500.00", "700.00"])]
+    {
+        for (revision, amount) in (1..).zip(amounts) {
+            cluster.done(hospital.revise_bill(bill, revision, FATHER, yuan(amount))).await;
+        }
+    }
+
+    let patient = fixture.reader(&format!("platform:{FATHER}"));
+    let raised = r#""B" 700.00 500.00 0.00 Settled [QuotaUsedUp]"#;
+    assert_eq!(
+        rows(&patient, FATHER, Side::Beneficiary, "").await,
+        [raised, r#""A" 0.00 0.00 0.00 Cancelled []"#]
+    );
+    assert_eq!(rows(&patient, FATHER, Side::Beneficiary, "700").await, [raised]);
+    let bill = fixture.reader("province/41").bill(HOSPITAL, "B").await.expect("a bill").value;
+    assert!(bill.obstacles.iter().any(|obstacle| obstacle.reason() == Reason::QuotaUsedUp), "{bill:?}");
+
+    let donor = fixture.reader(&format!("platform:{DAUGHTER}"));
+    let her_parts = [r#""" 500.00 500.00 0.00 Settled [QuotaUsedUp]"#, r#""" 0.00 0.00 0.00 Cancelled []"#];
+    assert_eq!(rows(&donor, DAUGHTER, Side::Donor, "").await, her_parts);
+    assert!(rows(&donor, DAUGHTER, Side::Donor, "700.00").await.is_empty());
+    for stranger in
+        [donor, fixture.reader("agency/320500"), fixture.reader(&format!("institution/{HOSPITAL}"))]
+    {
+        let found = stranger.bills(FATHER, Side::Beneficiary).all().await;
+        assert!(found.is_err(), "{found:?}");
+    }
+    fixture.cluster.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn only_the_payees_supervisor_sees_a_recovered_bill_that_was_cancelled_and_billed_anew() {
+    let fixture = Fixture::new().await;
+    let cluster = &fixture.cluster;
+    bind(cluster, yuan("900.00")).await;
+    let hospital = cluster.acting_as(Caller::institution(HOSPITAL));
+    let agency = cluster.acting_as(Caller::agency(ZHENGZHOU));
+    for bill in ["kept", "cancelled"] {
+        cluster.done(hospital.revise_bill(bill, 1, FATHER, yuan("200.00"))).await;
+        let payment = fixture
+            .reader("province/41")
+            .bill(HOSPITAL, bill)
+            .await
+            .expect("a bill")
+            .value
+            .payments
+            .remove(0)
+            .payment;
+        cluster
+            .done(agency.call(pb::Recover { payment, amount: Some("50.00".into()), file: "R-1".into() }))
+            .await;
+    }
+    cluster.done(hospital.revise_bill("cancelled", 2, FATHER, yuan("0.00"))).await;
+    cluster.done(hospital.revise_bill("anew", 1, FATHER, yuan("200.00"))).await;
+
+    let listed = async |reader: &str| fixture.reader(reader).lowered_bills(month(cluster)).all().await;
+    let [lowered] = &listed("agency/410100").await.expect("a list")[..] else { panic!("not one bill") };
+    let numbers: Vec<&str> =
+        lowered.bill.iter().chain(&lowered.later).map(|bill| bill.bill.as_str()).collect();
+    assert_eq!(numbers, ["cancelled", "anew"]);
+    assert_eq!(listed("province/32").await.expect("a list"), []);
+    assert!(listed(&format!("institution/{HOSPITAL}")).await.is_err());
     fixture.cluster.node.shutdown().await;
 }

@@ -5,7 +5,7 @@ use crate::country::{Country, RECOVERY_TIME};
 use crate::deployment::desk::Desk;
 use crate::deployment::processes::{Processes, Victim};
 use crate::expected::enrolment::GAP_MONTHS;
-use crate::steps::{self, STEPS, Step, clearing, exports, founding, ids};
+use crate::steps::{self, STEPS, Step, appeals, clearing, exports, founding, ids};
 use crate::story::Counts;
 use crate::{judge, operator, replacement, restore};
 use futures::FutureExt;
@@ -144,6 +144,7 @@ impl Run {
         let (month, told) = last_month.expect("a month has passed");
         clearing::clear(&mut self.country, month).await;
         judge::compare_banks(&self.country, &told);
+        appeals::win_all(&mut self.country).await;
         // The first round ends the former insurances, and the second begins the present ones. That may end the last
         // relation of a donor between jobs, for whom there is a third.
         for _ in 0..3 {
@@ -163,6 +164,13 @@ impl Run {
             steps::jobs::end_gaps(&mut self.country, &waiting).await;
             judge::compare_books(&mut self.country).await;
         }
+
+        // The month of the last appeals pays what they have won.
+        if calendar::first_of_month(self.country.clock.today()) == first {
+            self.begin_day(calendar::first_of_next_month(first)).await;
+        }
+        clearing::clear(&mut self.country, first).await;
+        judge::compare_banks(&self.country, &judge::told(&self.country));
     }
 
     async fn begin_day(&mut self, day: Date) {

@@ -11,7 +11,7 @@ pub fn told(country: &Country) -> BTreeMap<String, Fen> {
     for bill in &country.bills {
         let payee =
             bill.hospital.map_or(bill.province, |hospital| institution(country.hospitals[hospital].code()));
-        *told.entry(payee.to_owned()).or_default() += bill.owed();
+        *told.entry(payee.to_owned()).or_default() += bill.owed() + bill.debt;
     }
     told.retain(|_, amount| *amount != 0);
     told

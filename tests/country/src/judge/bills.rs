@@ -3,10 +3,11 @@
 use super::Finding;
 use super::readings::Readings;
 use crate::country::Country;
-use crate::money::{Fen, fen, items, sum, text, yuan};
+use crate::money::{Fen, fen, items, text, yuan};
 use crate::parties::bill::Bill;
 use crate::parties::rows::Row;
 use crate::story::Subject;
+use serde_json::Value;
 
 pub fn compare(country: &Country, readings: &Readings) -> Vec<Finding> {
     let mut findings = Vec::new();
@@ -44,19 +45,15 @@ fn compare_owed(bill: &Bill, readings: &Readings) -> Option<String> {
         .then(|| format!("the hospital is owed {}, and its till was told {}", yuan(owed), yuan(bill.owed())))
 }
 
-/// The patient sees in the app what the payee was told.
+/// The patient sees in the app what the payee was told, in one row.
 fn compare_app(bill: &Bill, readings: &Readings) -> Option<String> {
-    let payments =
-        || readings.people[bill.patient].payments.iter().filter(|payment| payment["bill"] == bill.number);
-    let aid: Fen =
-        payments().map(|payment| sum(&payment["legs"], "amount") - sum(&payment["legs"], "refunded")).sum();
-    let own_parts = payments().map(|payment| &payment["own"]).filter(|own| !own.is_null());
-    let own: Fen = own_parts.map(|own| fen(&own["amount"]) - fen(&own["refunded"])).sum();
-    let shown = [aid, own].map(yuan);
-    let told = [bill.aid, bill.own].map(yuan);
-    (shown != told).then(|| {
-        format!("the app shows {shown:?} from relatives and the own account, and the payee has {told:?}")
-    })
+    let rows = readings.people[bill.patient].bills.iter().filter(|row| row["bill"] == bill.number);
+    let amounts =
+        |row: &Value| [fen(&row["aid"]) - fen(&row["recovered"]), fen(&row["own"]), fen(&row["debt"])];
+    let shown: Vec<_> = rows.map(amounts).collect();
+    let told = [bill.aid, bill.own, bill.debt];
+    let agrees = shown == [told] || shown.is_empty() && told == [0; 3];
+    (!agrees).then(|| format!("the app shows {shown:?} fen from relatives, the own account and the area, and the payee has {told:?}"))
 }
 
 /// Each relation has paid the part that the grants give to it.

@@ -26,6 +26,8 @@ pub struct PersonReading {
     pub record: Value,
     /// The payments for this person, as the app shows them.
     pub payments: Vec<Value>,
+    /// The bills of this person, as the app shows them.
+    pub bills: Vec<Value>,
     /// The relations in which this person gives.
     pub relations: Vec<Value>,
     /// The account as its agency reads it, if the ledger keeps it.
@@ -66,6 +68,9 @@ async fn read_person(country: &Country, person: &Person) -> Result<PersonReading
         ledger.get(&person.app(), &format!("{path}/payments?side=SIDE_BENEFICIARY&page_size=1000")).await?;
     let mut reading =
         PersonReading { record, payments: items(&payments["payments"]).to_vec(), ..PersonReading::default() };
+    let bills =
+        ledger.get(&person.app(), &format!("{path}/bills?side=SIDE_BENEFICIARY&page_size=1000")).await?;
+    reading.bills = items(&bills["bills"]).to_vec();
     let Some(area) = person.account_area else { return Ok(reading) };
     let relations = ledger.get(&person.app(), &format!("{path}/relations?side=SIDE_DONOR")).await?;
     reading.relations = items(&relations["relations"]).to_vec();

@@ -20,6 +20,10 @@ pub struct Bill {
     pub payment: Option<String>,
     /// True once the agency has taken the payment back.
     pub is_recovered: bool,
+    /// The recovery against which its hospital has appealed, and its amount.
+    pub appeal: Option<(String, Fen)>,
+    /// What the area owes, because it has withdrawn a recovery whose money the donors have kept.
+    pub debt: Fen,
     /// The code under which a hospital has sent it to the ledger.
     pub code: String,
     /// The year of a premium, while it is paid.
@@ -45,6 +49,8 @@ impl Bill {
             had_aid: false,
             payment: None,
             is_recovered: false,
+            appeal: None,
+            debt: 0,
             code: String::new(),
             premium_year: None,
             premium: 0,

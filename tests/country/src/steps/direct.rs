@@ -57,7 +57,7 @@ fn book_own(country: &mut Country, bill: &Bill, amount: Fen) {
 }
 
 /// Books what an answer says about money that has gone back, or was taken again.
-fn book(country: &mut Country, bill: &Bill, done: &Done) {
+pub fn book(country: &mut Country, bill: &Bill, done: &Done) {
     for (name, sign) in [("refunded", -1), ("refund_undone", 1)] {
         let Some(event) = done.find(name) else { continue };
         let aid = country.bill_mut(&bill.number).aid + sign * sum(&event["legs"], "amount");

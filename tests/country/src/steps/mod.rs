@@ -4,6 +4,7 @@
 //! if the ledger refuses for a reason that the step has foreseen.
 
 mod accounts;
+pub mod appeals;
 pub mod clearing;
 pub mod direct;
 mod enrolment;
@@ -66,6 +67,8 @@ pub static STEPS: &[Step] = steps![
     4 direct::pay_premium_as_donor,
     3 direct::recover,
     3 direct::recover_by_mistake,
+    10 appeals::lodge,
+    3 appeals::win_soon,
     6 accounts::contribute,
     6 accounts::spend_at_home,
     2 accounts::credit_by_mistake,
@@ -100,6 +103,8 @@ pub fn rare_outcomes() -> Vec<String> {
     let named = [
         DESK_CUT_OFF,
         DESK_KILLED,
+        appeals::OWED_AFTER_CLOSING,
+        appeals::REVERSED,
         clearing::PAYMENT_RECALLED,
         exports::ARRIVED,
         exports::CONFLICT,
