@@ -223,6 +223,7 @@ fn book_fields(state: &State) -> Vec<(String, Vec<u8>)> {
         ("institution.caught_up".into(), encode(&institution)),
         ("ReportExport.digest".into(), encode(&Call::from(export))),
         ("direct.bounds".into(), encode(&ledger::state::Direct { bounds, ..*direct })),
+        ("end.delayed".into(), encode(&End { position: RELATION.0, at: AT, delayed: Some(fen(9)) })),
     ]
 }
 
@@ -247,7 +248,7 @@ fn history_fields(state: &State) -> Vec<(String, Vec<u8>)> {
     let (_, relation) = state.relations.iter().next().expect("a relation");
     let (_, payment) = state.payments.iter().next().expect("a payment");
     let (_, refund) = state.refunds.iter().next().expect("a refund");
-    let end = Some(Box::new(End { position: RELATION.0, at: AT }));
+    let end = Some(Box::new(End { position: RELATION.0, at: AT, delayed: None }));
     let number = state.refunds.numbers().next();
     vec![
         ("relation.end".into(), encode(&RelationRecord { end, ..relation.clone() })),
@@ -283,7 +284,8 @@ fn correction_fields(state: &State) -> Vec<(String, Vec<u8>)> {
     let mut relation = state.relations.get(RELATION).expect("a relation").clone();
     relation.direct.as_mut().expect("direct aid").others = Some(vec![(month, fen(5))]);
     let mut refund = state.refunds.get(names::REFUND).expect("a refund").clone();
-    refund.recovery = Some(Box::new(Recovery { by, file }));
+    let recovery = Recovery { by, file, withdrawn: None };
+    refund.recovery = Some(Box::new(recovery));
     let line = ClearingRecord {
         recall: Some(Box::new(Recall { amount: fen(6), file })),
         ..ClearingRecord::default()
@@ -294,6 +296,7 @@ fn correction_fields(state: &State) -> Vec<(String, Vec<u8>)> {
         ("relation.others".into(), encode(&relation)),
         ("refund.recovery".into(), encode(&refund)),
         ("line.recall".into(), encode(&line)),
+        ("recovery.withdrawn".into(), encode(&Recovery { withdrawn: Some(file), ..recovery })),
     ]
 }
 

@@ -19,7 +19,7 @@ use ledger::codec::{decode, encode};
 use ledger::rules::*;
 use ledger::state::{PersonRecord, RelationRecord};
 use ledger::{
-    ApplicationId, At, Call, CaseId, Event, HoldId, OfferId, Outcome, PaymentId, Position, Refusal,
+    ApplicationId, At, Call, CaseId, Event, HoldId, OfferId, Outcome, PaymentId, Position, RefundId, Refusal,
     RelationId, State, Transaction, apply,
 };
 use proptest::test_runner::{Config, RngSeed, TestCaseError, TestRunner};
@@ -181,27 +181,45 @@ fn retained_money_is_there_for_its_undoing() {
     }
 }
 
-/// `LAWS_TRANSACTIONS` sets its size.
+/// `LAWS_TRANSACTIONS` sets the number of transactions at level 10. Every fourth world begins at level 9, and does not count.
 #[test]
 fn the_laws_of_money_hold_from_level_9_on() {
     let mut coverage = Coverage::new();
     let mut checked = 0;
+    let mut all = 0;
     let mut deductions = 0;
+    let mut debt_changes = 0;
     for world in seed(SEED).. {
         coverage.begin_history();
         let replay = format!(
             "LAWS_SEED={world} LAWS_TRANSACTIONS=1 cargo test --workspace --test ledger laws::the_laws_of_money"
         );
-        let laws = play_world_of_money(world, if world % 4 == 0 { 9 } else { 10 }, &mut coverage)
+        let level = if world % 4 == 0 { 9 } else { 10 };
+        let laws = play_world_of_money(world, level, &mut coverage)
             .unwrap_or_else(|law| panic!("{law}\nreplay: {replay}"));
-        checked += laws.checked;
+        checked += if level == 10 { laws.checked } else { 0 };
+        all += laws.checked;
+        debt_changes += laws.debt_changes;
         deductions += laws.deductions;
         if checked >= env_number("LAWS_TRANSACTIONS", 30_000) {
             break;
         }
     }
-    println!("seed {}: {checked} transactions, {deductions} revisions of recovered bills", seed(SEED));
-    assert!(deductions > 0 || seed(SEED) != SEED);
+    coverage.print();
+    println!("seed {}: {all} transactions, {checked} of them in worlds of level 10", seed(SEED));
+    println!("{deductions} revisions of recovered bills, {debt_changes} changes of debts");
+
+    // Other seeds may miss a rare case in so few transactions.
+    if seed(SEED) == SEED {
+        assert!(deductions > 0);
+        let mut wanted = vec![
+            (Verb::WithdrawRecovery, "RefundUndone"),
+            (Verb::WithdrawRecovery, "debt left"),
+            (Verb::Refund, "debt left"),
+        ];
+        wanted.retain(|(verb, case)| !coverage.has_case(*verb, case));
+        assert_eq!(wanted, [], "never happened in the whole run");
+    }
 }
 
 /// See rule `earlier-unbounded`.
@@ -351,6 +369,7 @@ fn map_positions(call: &mut Call, moved: &BTreeMap<Position, Position>) {
         Call::Refund(Refund { payment, .. })
         | Call::Recover(Recover { payment, .. })
         | Call::TrackCancellation(TrackCancellation { payment, .. }) => *payment = PaymentId(new(payment.0)),
+        Call::WithdrawRecovery(WithdrawRecovery { recovery, .. }) => *recovery = RefundId(new(recovery.0)),
         Call::AcceptTransfer(AcceptTransfer { case })
         | Call::SendTransfer(SendTransfer { case })
         | Call::ReceiveTransfer(ReceiveTransfer { case })

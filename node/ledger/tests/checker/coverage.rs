@@ -179,6 +179,7 @@ impl Coverage {
             Event::PersonEnrolled { .. } if *caller == Caller::National => {
                 cases.push("by the nation".to_owned())
             }
+            Event::DebtSet { debt, .. } if !debt.is_zero() => cases.push("debt left".to_owned()),
             Event::AccountKeepingSet { outside: false, .. } => cases.push("back inside".to_owned()),
             _ => {}
         }

@@ -3,6 +3,7 @@
 
 mod books;
 mod coverage;
+mod money;
 mod outside;
 mod pairs;
 mod queries;

@@ -23,6 +23,7 @@ pub fn equivalent_verb(call: &Call) -> Verb {
         | Call::UndoJoin(_)
         | Call::SetCoverage(_)
         | Call::ReviseBill(_)
+        | Call::WithdrawRecovery(_)
         | Call::TrackCancellation(_) => Verb::Plain,
         _ => Verb::of(call),
     }
@@ -168,7 +169,7 @@ fn transition(verb: Verb) -> Option<Transition> {
         // These count as their equivalent verbs.
         BookCredit | DebitAccount | FundApplication | DeclineApplication | FundQuota | ImportRelation
         | ReplaceId | FreeId | UndoJoin | Recover | RecallImport | TrackCancellation | SetCoverage
-        | ReviseBill => {
+        | ReviseBill | WithdrawRecovery => {
             return None;
         }
         // A lapsed proposal is closed when the new one comes. A donor may bind alone.

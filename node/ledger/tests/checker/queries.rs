@@ -16,7 +16,11 @@ use std::collections::BTreeSet;
 /// The number of months, up to the current one, whose queries are compared.
 const MONTHS_COMPARED: usize = 4;
 
-fn expect_equal<T: PartialEq + std::fmt::Debug>(what: &str, actual: T, expected: T) -> CheckResult {
+pub(super) fn expect_equal<T: PartialEq + std::fmt::Debug>(
+    what: &str,
+    actual: T,
+    expected: T,
+) -> CheckResult {
     if actual == expected {
         Ok(())
     } else {
@@ -48,6 +52,9 @@ impl Checker {
             self.report(month)?;
             month = month.previous();
         }
+        self.movements_of_debts()?;
+        self.money_of_relations()?;
+        self.lists_of_bills()?;
         self.recommended()?;
         self.relations()?;
         self.areas()?;

@@ -31,8 +31,7 @@ pub fn of(call: &Call, refusal: Refusal) -> Option<&'static str> {
         (Call::ReplaceId(_), BothIdsInUse | PersonDeceased) => "may-join",
         (_, HoldOpen) => "no-hold",
         (_, PersonSuspended | InstitutionSuspended) => "not-suspended",
-        (Call::Reverse(_), OriginalOutOfWindow) => "remembered",
-        (Call::Reverse(_), ReversalImpossible) => "still-there",
+        (Call::WithdrawRecovery(_), ReversalImpossible) => "still-there",
         (Call::MergeArea(_), AreaMerged | EffectiveInPast | AreaClosed | QuotaClosed | PremiumNotOffered) => {
             "merger-ahead"
         }

@@ -46,7 +46,7 @@ pub struct History<'a> {
 /// The usual frequency of a verb, or a higher one if it would be done too rarely.
 fn frequency(&(verb, usual): &(Verb, u16)) -> (Verb, u16) {
     let frequency = match verb {
-        Verb::Genesis | Verb::ActivateRules => 0,
+        Verb::Genesis | Verb::ActivateRules | Verb::WithdrawRecovery => 0,
         Verb::TerminateInsurance | Verb::RegisterDeath => 4,
         Verb::AbandonTransfer | Verb::SetPolicy | Verb::Plain => usual,
         Verb::AcceptOffer | Verb::Payout | Verb::ReduceQuota => 2 * usual,

@@ -235,8 +235,14 @@ fn correct_payment(mistake: &Transaction, events: &[Event], ledger: &mut LedgerC
         let agency = Caller::Agency(ledger.state.effective_area(paid));
         ledger.send(agency, Recover { payment, amount, file: file() }).map(drop)
     };
-    if matches!(mistake.call, Call::Recover(_)) {
-        return ledger.send(mistake.caller, Reverse { original: mistake.request }).map(drop);
+    let is_reversed =
+        |events: &[Event]| events.iter().any(|event| matches!(event, Event::RefundUndone { .. }));
+    if let (Call::Recover(_), &[Event::Refunded { refund: recovery, .. }, ..]) = (&mistake.call, events) {
+        let events = ledger.send(mistake.caller, WithdrawRecovery { recovery, file: file() })?;
+        return if is_reversed(&events) { Ok(()) } else { Err(Blocked::Unless("still-there")) };
+    }
+    if matches!(mistake.call, Call::WithdrawRecovery(_)) && !is_reversed(events) {
+        return Err(Blocked::Unless("was-reversed"));
     }
     events.iter().try_for_each(|event| match *event {
         Event::Settled { payment, .. } => recover(ledger, payment, None),

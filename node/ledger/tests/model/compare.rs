@@ -186,6 +186,32 @@ impl Model {
                 replaced: self.replaced_recoveries.get(&key).copied(),
             })
         });
+        same_on_shelf!(shortfalls, self.shortfalls.len(), |key| {
+            let super::revisions::Shortfall { revision, position, patient, reasons } =
+                self.shortfalls.get(&key)?.clone();
+            Some(state::Shortfall {
+                revision,
+                position,
+                beneficiary: state.persons.find(patient)?,
+                skipped: reasons,
+            })
+        });
+        let claim = |payment| {
+            let id = state.payments.key(payment);
+            self.claims.get(&id).map(|claim| (claim.withdrawn, self.debt(id), claim.file))
+        };
+        same!(debts, self.claims.len(), claim, |debt| (debt.withdrawn.get(), debt.owed.get(), debt.file));
+        same!(debt_changes, self.debt_bookings.len(), |position| {
+            let super::withdrawals::DebtBooking { payment, at, from, to, file } =
+                *self.debt_bookings.get(&position)?;
+            Some(state::DebtChange {
+                payment: state.payments.find(payment)?,
+                at,
+                from: fen(from),
+                to: fen(to),
+                file,
+            })
+        });
         same!(exports, self.exports.len(), |office| self.exports.get(&office).copied());
         same!(export_files, self.export_files.len(), |file| self.export_files.get(&file).copied());
         same!(export_reports, self.export_reports.len(), |key| self.export_reports.get(&key).copied());

@@ -75,7 +75,7 @@ impl Model {
             self.rule_level < super::level::RECOVERIES_STAND || super::invoices::payee(record).is_none();
         let refunded = self.post_refund_with(at, payment, amount, may_refill);
         self.refunds.get_mut(&RefundId(at)).expect("just made").recovery =
-            Some(Recovery { by: *caller, file });
+            Some(Recovery { by: *caller, file, withdrawn: None });
         Ok(vec![refunded, Event::Recovered { payment, file }])
     }
 

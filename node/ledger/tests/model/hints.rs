@@ -157,7 +157,7 @@ impl Model {
                 Some(Hint::AtMost(self.holds[hold].amount))
             }
             (Call::Refund(Refund { payment, .. }), Refusal::RefundExceedsPayment) => {
-                at_most(refundable(&self.payments[payment]))
+                at_most(refundable(&self.payments[payment]) + self.debt(*payment))
             }
             (Call::Recover(Recover { payment, .. }), Refusal::RefundExceedsPayment) => {
                 at_most(self.recoverable(&self.payments[payment]))

@@ -1,7 +1,7 @@
 //! The history of each person: the newest grants and payments, found by looking at all of them.
 
 use super::rights::as_agency;
-use super::{Model, PaymentRecord, RelationPhase, level};
+use super::{Model, PaymentRecord, RelationPhase, fen, level};
 use ledger::state::{End, GrantRecord, Last, RefundNo, State};
 use ledger::{Caller, Event, Fen, PaymentId, Person, Position, RefundId, RelationId, Stamp};
 
@@ -32,7 +32,9 @@ impl Model {
         for (id, _) in self.relations.iter().filter(|(_, relation)| {
             matches!(relation.phase, RelationPhase::Closed | RelationPhase::Released(_))
         }) {
-            self.ends.entry(*id).or_insert(is_recorded.then_some(End { position, at: self.now }));
+            let delayed = fen(self.delays.get(id).map_or(0, |delay| delay.amount));
+            let delayed = (self.rule_level >= level::RELATION_MONEY).then_some(delayed);
+            self.ends.entry(*id).or_insert(is_recorded.then_some(End { position, at: self.now, delayed }));
         }
         if is_recorded && self.refunds.contains_key(&RefundId(position)) {
             self.listed_refunds.push(RefundId(position));

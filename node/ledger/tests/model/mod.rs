@@ -47,6 +47,7 @@ mod tick;
 mod transfers;
 mod undoing;
 mod verbs;
+mod withdrawals;
 mod wrong_ids;
 
 use ledger::command::{
@@ -165,6 +166,14 @@ pub struct Relation {
     pub reclaimable: Option<u64>,
 }
 
+/// The unused quota of an ended relation that returns late, or has done so.
+#[derive(Clone, Copy)]
+pub struct Delay {
+    pub amount: u64,
+    pub returns: Stamp,
+    pub waits: bool,
+}
+
 /// The start and the end of each opening of an area, in the order in which they were set.
 pub type Openings = Vec<(Stamp, Option<Stamp>)>;
 
@@ -232,6 +241,11 @@ pub struct Model {
     /// The highest revision of each bill, with its last payment.
     pub revisions:
         BTreeMap<(ledger::state::Issuer, Reference), (ledger::rules::ReviseBill, Option<PaymentId>)>,
+    /// The last revision of each bill that has asked for more aid in vain.
+    pub shortfalls: BTreeMap<revisions::BillKey, revisions::Shortfall>,
+    /// The claims for withdrawn recoveries, by the last payments of their bills.
+    pub claims: BTreeMap<PaymentId, withdrawals::Claim>,
+    pub debt_bookings: BTreeMap<Position, withdrawals::DebtBooking>,
     pub exports: BTreeMap<Caller, Stamp>,
     pub export_files: BTreeMap<(Caller, ledger::id::FileDigest), Stamp>,
     pub export_reports: BTreeMap<(Caller, ledger::command::ExportTable), ledger::state::ExportRecord>,
@@ -251,6 +265,7 @@ pub struct Model {
     pub grants: BTreeMap<Position, history::Grant>,
     /// The relations that have ended. The moment of the end is recorded from level 5 on.
     pub ends: BTreeMap<RelationId, Option<ledger::state::End>>,
+    pub delays: BTreeMap<RelationId, Delay>,
     /// The refunds that are linked to their payments, which they are from level 5 on.
     pub listed_refunds: Vec<RefundId>,
     /// The ids of all requests that were done.
@@ -300,6 +315,9 @@ impl Model {
             replaced_recoveries: BTreeMap::new(),
             billed: BTreeMap::new(),
             revisions: BTreeMap::new(),
+            shortfalls: BTreeMap::new(),
+            claims: BTreeMap::new(),
+            debt_bookings: BTreeMap::new(),
             exports: BTreeMap::new(),
             export_files: BTreeMap::new(),
             export_reports: BTreeMap::new(),
@@ -318,6 +336,7 @@ impl Model {
             accepted_count: 0,
             grants: BTreeMap::new(),
             ends: BTreeMap::new(),
+            delays: BTreeMap::new(),
             listed_refunds: vec![],
             requests: BTreeMap::new(),
             remembered: RememberedRequests::new(),
@@ -402,6 +421,7 @@ impl Model {
                 events.iter().for_each(|event| self.note_grant(position, &transaction.caller, event));
                 self.note_moves(position, areas_before);
                 self.note_ends_and_refund(position);
+                self.book_debts(position);
                 self.requests.insert(position, transaction.request);
                 Answer::new(position, Outcome::Done(events.into()))
             }

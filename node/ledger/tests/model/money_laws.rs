@@ -1,11 +1,17 @@
-//! The two laws of money. They follow from the answers alone, as a book or a platform would keep them.
+//! Laws of money. They follow from the answers alone, as a book or a platform would keep them.
 //!
 //! 1. No transaction raises a relation's net payments above the quota that it was given, less recalls and reductions.
-//! 2. A revised bill's net aid is its revision's aid less its recoveries, and at least zero. A refund or a cancellation
-//!    beside the revisions can only lower it.
+//! 2. What donors and the area pay of a revised bill is its revision's aid less the recoveries that were not withdrawn, and at
+//!    least zero. A refund or a cancellation beside the revisions can only lower it.
+//!
+//! `checker/money.rs` has the third one, which is about the parts of a relation's money.
+//!
+//! The area's debt for a bill never exceeds what it has withdrawn, and a refund takes its exact amount from the payment and
+//! that debt together.
 
 use super::Model;
 use super::revisions::{BillKey, issuer};
+use ledger::state::Issuer;
 use ledger::{Call, Event, PaymentId, RelationId, Transaction};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -33,12 +39,33 @@ pub struct MoneyLaws {
     /// The number of transactions that were checked, and of the revisions among them that have deducted a recovery.
     pub checked: u64,
     pub deductions: u64,
+    pub debt_changes: u64,
+    /// The debts after the last transaction.
+    debts: BTreeMap<PaymentId, u64>,
+}
+
+/// The sum of the recoveries of some payments that were withdrawn and not reversed.
+fn withdrawn(model: &Model, counts: impl Fn(PaymentId) -> bool) -> u64 {
+    let standing = model.refunds.values().filter(|refund| !refund.undone);
+    let withdrawn =
+        standing.filter(|refund| refund.recovery.is_some_and(|recovery| recovery.withdrawn.is_some()));
+    withdrawn.filter(|refund| counts(refund.payment)).map(|refund| refund.of_accounts()).sum()
 }
 
 impl MoneyLaws {
     pub fn from_level(from_level: u16) -> MoneyLaws {
-        let (quotas, revisions, bills) = Default::default();
-        MoneyLaws { from_level, is_in_force: false, quotas, revisions, bills, checked: 0, deductions: 0 }
+        let (quotas, revisions, bills, debts) = Default::default();
+        MoneyLaws {
+            from_level,
+            is_in_force: false,
+            quotas,
+            revisions,
+            bills,
+            checked: 0,
+            deductions: 0,
+            debt_changes: 0,
+            debts,
+        }
     }
 
     /// Checks a transaction that the model has just decided. A refused one has no events.
@@ -57,6 +84,8 @@ impl MoneyLaws {
             return Ok(());
         }
         self.checked += 1;
+        self.debt_changes = model.debt_bookings.len() as u64;
+        self.check_debts(model, &transaction.call, events)?;
 
         for relation in raised.into_iter().filter(|id| model.relations[id].direct.is_none()) {
             let Quota { given, paid } = self.quotas[&relation];
@@ -70,22 +99,32 @@ impl MoneyLaws {
             let bill = self.bills.entry(key).or_default();
             (bill.aid, bill.is_lowered) = (aid, false);
             bill.payments.extend(model.last_payment(key));
+            // The first revision may replace a settlement that was recovered.
+            if model.replaced_recoveries.contains_key(&key) && matches!(key, (Issuer::Institution(_), _)) {
+                bill.payments
+                    .extend(model.payments.keys().filter(|id| model.revised_bill(**id) == Some(key)));
+            }
         }
         for (key, bill) in &mut self.bills {
             let is_revised = revised.is_some_and(|(revised, _)| revised == *key);
-            let is_own = |event: &Event| matches!(event, Event::Refunded { payment, .. } | Event::RefundUndone { payment, .. } if bill.payments.contains(payment));
+            let is_own = |event: &Event| matches!(event, Event::Refunded { payment, .. } | Event::RefundUndone { payment, .. } | Event::DebtSet { payment, .. } if bill.payments.contains(payment));
             let is_recovery = matches!(transaction.call, Call::Recover(_));
             if !is_revised && !events.iter().any(is_own) {
                 continue;
             }
-            bill.is_lowered |= !is_revised && !is_recovery && matches!(events[0], Event::Refunded { .. });
-            let net: u64 = bill.payments.iter().map(|id| model.aid(Some(*id))).sum();
+            bill.is_lowered |= !is_revised && !is_recovery && matches!(events[0], Event::Refunded { .. })
+                || matches!(transaction.call, Call::Refund(_))
+                || model
+                    .last_payment(*key)
+                    .is_some_and(|last| model.claims.contains_key(&last) && model.is_taken_back(last));
+            let net: u64 = bill.payments.iter().map(|id| model.aid(Some(*id)) + model.debt(*id)).sum();
             let recoveries =
                 model.refunds.values().filter(|refund| refund.recovery.is_some() && !refund.undone);
             let parts = recoveries
                 .filter(|refund| bill.payments.contains(&refund.payment))
                 .flat_map(|refund| &refund.legs);
             let recovered: u64 = parts.map(|part| part.amount.get()).sum();
+            let recovered = recovered.saturating_sub(withdrawn(model, |id| bill.payments.contains(&id)));
             let due = bill.aid.saturating_sub(recovered);
             self.deductions += u64::from(is_revised && recovered > 0);
             if net > due || net < due && !bill.is_lowered {
@@ -96,6 +135,29 @@ impl MoneyLaws {
             }
         }
         Ok(())
+    }
+
+    fn check_debts(&mut self, model: &Model, call: &Call, events: &[Event]) -> Result<(), String> {
+        let debts = model.claims.keys().map(|id| (*id, model.debt(*id))).collect();
+        let before = std::mem::replace(&mut self.debts, debts);
+        for (&id, &debt) in self.debts.iter().filter(|(id, debt)| before.get(id) != Some(debt)) {
+            let bill = model.revised_bill(id);
+            let most =
+                withdrawn(model, |other| other == id || bill.is_some() && model.revised_bill(other) == bill);
+            if debt > most {
+                return Err(format!(
+                    "the law of debts fails: {id:?} has a debt of {debt}, and {most} were withdrawn"
+                ));
+            }
+        }
+
+        let (Call::Refund(sent), [first, ..]) = (call, events) else { return Ok(()) };
+        let refunded = if let Event::Refunded { amount, .. } = first { amount.get() } else { 0 };
+        let (from, to) = (before.get(&sent.payment).copied().unwrap_or(0), model.debt(sent.payment));
+        if sent.amount.map_or(to == 0, |amount| refunded + from == amount.get() + to) {
+            return Ok(());
+        }
+        Err(format!("the law of debts fails: it refunds {refunded}, and takes the debt from {from} to {to}"))
     }
 
     /// What earlier rules have paid or promised beyond a quota counts as given.

@@ -46,17 +46,35 @@ impl Model {
         let mut reasons = Reasons::new();
         reasons.add_if(requested == Some(0), Refusal::AmountZero);
         let Some(payment) = self.payments.get(&id) else { return reasons.refuse(Refusal::PaymentUnknown) };
-        reasons.add_if(self.is_past_refund_deadline(payment), Refusal::RefundTooLate);
+        let debt = self.debt(id);
+        let left = refundable(payment) + debt;
+        let amount = requested.unwrap_or(left);
+        // The area's debt comes after the cash, and has no deadline.
+        let of_debt = amount.saturating_sub(payment.cash.get() - payment.cash_refunded.get()).min(debt);
+        let is_only_debt = of_debt > 0 && of_debt == amount;
+        reasons.add_if(!is_only_debt && self.is_past_refund_deadline(payment), Refusal::RefundTooLate);
         if self.rule_level >= level::PREMIUM_YEARS {
             self.check_premium_return(&mut reasons, payment);
         }
-        let left = refundable(payment);
-        reasons.add_if(
-            left == 0 || requested.is_some_and(|requested| requested > left),
-            Refusal::RefundExceedsPayment,
-        );
+        reasons.add_if(left == 0 || amount > left, Refusal::RefundExceedsPayment);
         reasons.check()?;
-        Ok(vec![self.post_refund(at, id, requested.unwrap_or(left))])
+
+        let mut events = Vec::from_iter((!is_only_debt).then(|| self.post_refund(at, id, amount - of_debt)));
+        if of_debt > 0 {
+            self.claims.get_mut(&id).expect("it has a debt").open -= of_debt;
+            events.push(Event::DebtSet { payment: id, debt: fen(debt - of_debt) });
+        }
+        Ok(events)
+    }
+
+    /// What the payee has given back of a payment that has no revisions, including the area's debt.
+    pub fn refunded_by_payee(&self, id: PaymentId) -> u64 {
+        let refunds = self.recent_refunds(id).into_iter().map(|id| &self.refunds[&id]);
+        let recovered = refunds.filter(|refund| refund.recovery.is_some() && !refund.undone);
+        let recovered: u64 = recovered.map(|refund| refund.amount.get()).sum();
+        let payment = &self.payments[&id];
+        let of_debt = self.claims.get(&id).map_or(0, |claim| claim.withdrawn - claim.open);
+        payment.amount.get() - refundable(payment) - recovered + of_debt
     }
 
     /// Notes the reasons for which no person can take a premium back.
@@ -567,8 +585,10 @@ impl Model {
                         return Err(Refusal::BillRecovered);
                     }
                     let is_cancelled = self.payments[payment].cancellations.iter().any(may_be_done);
+                    let is_withdrawn =
+                        self.refunds[refund].recovery.is_some_and(|found| found.withdrawn.is_some());
                     if self.rule_level >= level::RECOVERIES_ARE_DEDUCTED
-                        && (is_cancelled || self.payments[payment].reversed)
+                        && (is_cancelled || self.payments[payment].reversed || is_withdrawn)
                         && self.refunds[refund].recovery.is_some()
                         && !self.refunds[refund].undone
                     {

@@ -386,6 +386,7 @@ impl Model {
         let returned = fen(returned - if is_named { frozen } else { 0 });
         let mut events = vec![Event::RelationReleased { relation: id, returned, cause, retained }];
         if let Some((returns, amount)) = late.filter(|(_, amount)| *amount > 0) {
+            self.delays.insert(id, super::Delay { amount, returns, waits: true });
             events.push(Event::ReturnDelayed { relation: id, amount: fen(amount), returns });
         }
         events.extend(self.lapse(|application| application.relation == id));
@@ -414,9 +415,21 @@ impl Model {
         let mut events = vec![];
         for (at, donor, amount) in waiting {
             self.move_all(Pocket::Returning(at, donor), Pocket::Available(donor));
+            self.waiting_delays(at, donor).for_each(|delay| delay.waits = false);
             events.push(Event::QuotaReturned { donor, amount: fen(amount) });
         }
         events
+    }
+
+    /// The delays whose money returns to a donor at this moment.
+    pub(super) fn waiting_delays(
+        &mut self,
+        at: Stamp,
+        donor: Person,
+    ) -> impl Iterator<Item = &mut super::Delay> {
+        let relations = &self.relations;
+        let own = self.delays.iter_mut().filter(move |(id, _)| relations[id].donor == donor);
+        own.map(|(_, delay)| delay).filter(move |delay| delay.waits && delay.returns == at)
     }
 
     /// The relations and proposals of a person. Those as beneficiary come first.

@@ -7,11 +7,21 @@ use super::retention::is_in_doubt;
 use super::spending::{Demand, Split, settled, usage};
 use super::{Model, PaymentRecord, Reasons, RuleResult, fen, level};
 use ledger::command::{InstitutionKind, Insurance, Invoice, Premium, Tariff};
+use ledger::decision::Skipped;
 use ledger::rules::ReviseBill;
 use ledger::state::{Issuer, Payee, Recoveries, Use};
-use ledger::{Caller, Event, MedType, PaymentId, Position, RefundId, Refusal};
+use ledger::{Caller, Event, MedType, PaymentId, Person, Position, RefundId, Refusal};
 
 pub type BillKey = (Issuer, ledger::Reference);
+
+/// A revision that has found no more aid than its bill had.
+#[derive(Clone)]
+pub struct Shortfall {
+    pub revision: u32,
+    pub position: Position,
+    pub patient: Person,
+    pub reasons: Vec<Skipped>,
+}
 
 pub fn issuer(caller: &Caller) -> Issuer {
     match *caller {
@@ -48,7 +58,7 @@ impl Model {
     }
 
     /// The bill of a payment, if it has revisions. A premium from the app may have the number of an insurer's bill.
-    pub(super) fn revised_bill(&self, id: PaymentId) -> Option<BillKey> {
+    pub fn revised_bill(&self, id: PaymentId) -> Option<BillKey> {
         let payment = &self.payments[&id];
         let bill = payment.invoice.as_ref()?.bill?;
         let key = match payment.payee {
@@ -63,7 +73,23 @@ impl Model {
         self.revisions.contains_key(&key).then_some(key)
     }
 
-    /// The recoveries that a bill's revisions deduct.
+    /// The payment under which lists show this one: the last of its bill, if that has taken its place.
+    pub fn row_of(&self, id: PaymentId) -> PaymentId {
+        let payment = &self.payments[&id];
+        let key = match payment.payee {
+            Payee::Institution(code, _) => payment
+                .invoice
+                .as_ref()
+                .and_then(|invoice| invoice.bill)
+                .map(|bill| (Issuer::Institution(code), bill)),
+            Payee::Premium(..) => self.revised_bill(id),
+        };
+        let patient = |id| self.first_id(self.payments[&id].beneficiary);
+        let last = key.and_then(|key| self.last_payment(key));
+        last.filter(|last| refundable(payment) == 0 && patient(*last) == patient(id)).unwrap_or(id)
+    }
+
+    /// The recoveries of a bill that the donors have got.
     pub(super) fn recoveries(&self, key: BillKey) -> Option<Recoveries> {
         let last = self.last_payment(key).filter(|_| self.rule_level >= level::RECOVERIES_ARE_DEDUCTED)?;
         let mut found = self.replaced_recoveries.get(&key).copied();
@@ -82,16 +108,25 @@ impl Model {
         found
     }
 
-    /// What the donors are to pay after a revision.
+    /// What the institution loses by the recoveries of a bill: those that were not withdrawn.
+    pub(super) fn deducted(&self, key: BillKey) -> u64 {
+        let withdrawn =
+            self.last_payment(key).and_then(|last| self.claims.get(&last)).map_or(0, |claim| claim.withdrawn);
+        self.recoveries(key).map_or(0, |recoveries| recoveries.sum.get().saturating_sub(withdrawn))
+    }
+
+    /// What the donors are to pay after a revision. They pay before the area does, but never what they have got back.
     fn wanted(&self, caller: &Caller, params: &ReviseBill) -> u64 {
-        self.recoveries((issuer(caller), params.bill)).map_or(params.amount.get(), |recoveries| {
-            params.amount.min(recoveries.ceiling).get().saturating_sub(recoveries.sum.get())
-        })
+        let key = (issuer(caller), params.bill);
+        let most = self.recoveries(key).map_or(u64::MAX, |found| found.ceiling.get() - found.sum.get());
+        params.amount.get().saturating_sub(self.deducted(key)).min(most)
     }
 
     /// A bill's aid before recoveries.
-    fn stated(&self, key: BillKey) -> u64 {
-        let recovered = self.recoveries(key).map_or(0, |recoveries| recoveries.sum.get());
+    pub fn stated(&self, key: BillKey) -> u64 {
+        let claimed =
+            self.last_payment(key).and_then(|last| self.claims.get(&last)).map_or(0, |claim| claim.open);
+        let recovered = self.deducted(key) + claimed;
         match self.aid(self.last_payment(key)) {
             0 => recovered.min(self.revisions[&key].0.amount.get()),
             net => net + recovered,
@@ -145,10 +180,14 @@ impl Model {
             events.push(self.post_refund(at, id, cash + standing - wanted));
             self.retain(RefundId(at), None);
         }
+        let former = last;
         let last = Some(PaymentId(at)).filter(|new| self.payments.contains_key(new)).or(last);
         self.revisions.insert(key, (params.clone(), last));
         self.replaced_recoveries
             .extend(recoveries.filter(|_| last == Some(PaymentId(at))).map(|found| (key, found)));
+        if let Some((former, last)) = former.zip(last) {
+            self.renew_claim(former, last);
+        }
 
         let aid = self.aid(last);
         let least = if is_exact { wanted } else { standing.min(wanted) };
@@ -233,6 +272,7 @@ impl Model {
         let mut events = vec![];
         if let Some(id) = last.filter(|id| refundable(&self.payments[id]) > 0) {
             if wanted - split.cash <= standing {
+                self.note_shortfall(at, caller, params, &split);
                 return Ok(events);
             }
             refuse_if(self.is_past_refund_deadline(&self.payments[&id]), Refusal::RefundTooLate)?;
@@ -242,6 +282,17 @@ impl Model {
         self.note_premium(PaymentId(at));
         events.push(settled(at, None, params.premium.map(|premium| (premium, params.year)), &split, legs));
         Ok(events)
+    }
+
+    fn note_shortfall(&mut self, position: Position, caller: &Caller, params: &ReviseBill, split: &Split) {
+        if self.rule_level >= level::REVISION_REASONS {
+            let quotas = split.payers().filter(|id| self.relations[id].direct.is_none());
+            let mut reasons = split.skipped.clone();
+            reasons.extend(quotas.map(|relation| Skipped { relation, reason: Refusal::QuotaUsedUp }));
+            let shortfall =
+                Shortfall { revision: params.revision, position, patient: params.beneficiary, reasons };
+            self.shortfalls.insert((issuer(caller), params.bill), shortfall);
+        }
     }
 
     /// The new payment that a revision would make, and its parts.

@@ -108,6 +108,7 @@ pub(super) fn kind_may_send(caller: &Caller, call: &Call) -> bool {
         | Call::ImportQuota(_)
         | Call::DateDeath(_)
         | Call::Recover(_)
+        | Call::WithdrawRecovery(_)
         | Call::ReturnPayout(_)
         | Call::RecallImport(_)
         | Call::SetRetired(_)
@@ -238,6 +239,13 @@ impl Model {
                 .payments
                 .get(payment)
                 .map_or(payment.0 >= at, |payment| self.serves(caller, payment.area)),
+            Call::WithdrawRecovery(WithdrawRecovery { recovery, .. }) => {
+                let payment =
+                    self.refunds.get(recovery).map_or(ledger::PaymentId(recovery.0), |refund| refund.payment);
+                self.payments
+                    .get(&payment)
+                    .map_or(recovery.0 >= at, |payment| self.serves(caller, payment.area))
+            }
             Call::LiftSuspension(LiftSuspension { party, .. }) if !self.suspensions_of(*party).is_empty() => {
                 self.suspensions_of(*party).iter().any(|suspension| self.may_lift(caller, *party, suspension))
             }

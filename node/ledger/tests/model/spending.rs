@@ -106,6 +106,13 @@ pub struct Split {
     own_skipped: Option<Refusal>,
 }
 
+impl Split {
+    /// The relations that pay a part.
+    pub(super) fn payers(&self) -> impl Iterator<Item = RelationId> {
+        self.legs.iter().map(|leg| leg.relation)
+    }
+}
+
 /// A donor's part of a [`Split`].
 #[derive(Clone, Copy)]
 struct PlannedLeg {

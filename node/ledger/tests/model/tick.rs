@@ -39,6 +39,7 @@ impl Model {
         let beyond: Vec<_> = self.returning().filter(|(at, ..)| *at > latest).collect();
         for (at, donor, _) in beyond {
             self.move_all(Pocket::Returning(at, donor), Pocket::Returning(latest, donor));
+            self.waiting_delays(at, donor).for_each(|delay| delay.returns = latest);
         }
         events.extend(self.return_delayed(|at, _| at <= now));
         events.extend(self.sweep_offers());

@@ -111,10 +111,9 @@ impl Model {
         } else {
             refund.legs.iter().map(|part| part.amount.get()).sum()
         };
-        let recovered = self.recoveries(key).map_or(0, |recoveries| recoveries.sum.get());
         (!by_institution || is_in_doubt(&self.payments[&refund.payment]))
             && last == Some(refund.payment)
             && refund.own.is_none()
-            && self.aid(last) + again + recovered <= self.revisions[&key].0.amount.get()
+            && self.aid(last) + again + self.deducted(key) <= self.revisions[&key].0.amount.get()
     }
 }

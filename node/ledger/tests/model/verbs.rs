@@ -166,6 +166,7 @@ impl Model {
             Call::DateDeath(params) => self.date_death(&params),
             Call::RevokeDeath(params) => self.revoke_death(&params),
             Call::Recover(params) => self.recover(at, caller, &params),
+            Call::WithdrawRecovery(params) => self.withdraw_recovery(at, caller, &params),
             Call::MoveInstitution(params) => self.move_institution(&params),
             Call::ReplaceInstitution(params) => self.replace_institution(&params),
             Call::MergeArea(params) => self.merge_area(&params),
@@ -195,7 +196,8 @@ impl Model {
                 Ok(vec![Event::RulesActivated { level: self.rule_level }])
             }
         }?;
-        if is_refund {
+        // A refund that takes only a debt has no record.
+        if is_refund && self.refunds.contains_key(&RefundId(at)) {
             self.retain(RefundId(at), Some(transaction.request.time_ms()));
         }
         Ok(events)

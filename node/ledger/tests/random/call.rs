@@ -2,7 +2,7 @@
 
 use super::insurance::has_left_account;
 use super::{RequestPlan, Sender, Verb};
-use crate::model::{Model, RelationPhase};
+use crate::model::{Model, RelationPhase, level};
 use ledger::command::{ExportTable, InsuranceStatus};
 use ledger::rules::{ActivateRules, ReportCaughtUp, ReportExport, SetTimeBack, Tick};
 use ledger::state::{CaseState, OfferState};
@@ -49,6 +49,10 @@ impl Sender {
             if plan.picks[6] < 200 {
                 plan.verb = prerequisite(model, plan.verb);
             }
+        }
+        // Withdrawals take the place of some recoveries, so that the histories of earlier levels stay the same.
+        if plan.verb == Verb::Recover && plan.picks[7] >= 140 && model.rule_level >= level::WITHDRAWALS {
+            plan.verb = Verb::WithdrawRecovery;
         }
         let plan = &plan;
         match plan.verb {
@@ -111,6 +115,7 @@ impl Sender {
             | Verb::TrackCancellation
             | Verb::Reverse => self.spending_call(model, plan),
             Verb::ReviseBill => self.revision(model, plan),
+            Verb::WithdrawRecovery => super::withdrawals::withdrawal(model, plan),
             Verb::ClosePeriod
             | Verb::ConfirmClearing
             | Verb::DisputeClearing

@@ -15,6 +15,7 @@ mod revisions;
 mod sender;
 mod settings;
 mod spending;
+mod withdrawals;
 pub mod world;
 
 use ledger::Call;
@@ -145,6 +146,7 @@ verbs! {
     0 SetPersonKeys,
     0 ReportCaughtUp,
     0 ReportLostBill,
+    0 WithdrawRecovery,
 }
 
 /// The start of a history.

@@ -1,6 +1,7 @@
 //! Random revisions, often of bills that other transaction types have paid.
 
 use super::spending::bill_number;
+use super::withdrawals::contested;
 use super::{RequestPlan, Sender};
 use crate::model::Model;
 use ledger::command::Premium;
@@ -29,6 +30,8 @@ impl Sender {
         };
 
         let billed = model.payments.iter().rev().filter(|(_, paid)| kind_pick < 30 || !paid.legs.is_empty());
+        let contested = contested(model, subject_pick).filter(|_| area_pick.is_multiple_of(3));
+        let billed = billed.filter(|(id, _)| contested.is_none_or(|contested| contested == **id));
         let recent: Vec<_> =
             billed.filter_map(|(id, paid)| Some((*id, paid, paid.invoice.as_ref()?.bill?))).take(5).collect();
         if kind_pick < 150 && !recent.is_empty() {

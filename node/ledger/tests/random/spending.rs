@@ -1,5 +1,6 @@
 //! Random calls about spending, premiums, refunds and reversals.
 
+use super::withdrawals::contested;
 use super::world::{amount, institution, med_type, person};
 use super::{RequestPlan, Sender, Verb};
 use crate::model::{HoldRecord, HoldState, Leg, Model, PaymentRecord, RelationPhase};
@@ -38,6 +39,8 @@ impl Sender {
                     0..252 => PaymentId(Position { index: u64::MAX, offset: 0 }),
                     252.. => PaymentId(Position { index: 0, offset: 0 }),
                 };
+                let payment =
+                    contested(model, payment_pick).filter(|_| payment_kind_pick % 3 == 1).unwrap_or(payment);
                 let record = model.payments.get(&payment);
                 let by = match record.map(|record| record.payee) {
                     Some(Payee::Institution(institution, _)) => {
@@ -51,7 +54,7 @@ impl Sender {
                 };
                 let amount = (amount_kind_pick > 90).then(|| match record {
                     Some(record) if amount_kind_pick < 200 => {
-                        amount_near_boundary(&refundable_parts(record), amount_pick)
+                        amount_near_boundary(&refundable_parts(record, model.debt(payment)), amount_pick)
                     }
                     _ => self.pick_part(record.map_or(0, |record| record.amount.get()), amount_pick),
                 });
@@ -267,7 +270,12 @@ fn cancellation(model: &Model, plan: &RequestPlan) -> (Caller, Call) {
     // Without this preference, a cancellation whose money has been spent again would seldom be withdrawn.
     let stuck =
         newest().find(|(_, payment)| payment_kind_pick.is_multiple_of(2) && model.stays_cancelled(payment));
-    let found = stuck.or(begun).or_else(|| newest().nth(usize::from(payment_pick) % 6));
+    let contested = contested(model, payment_pick).filter(|_| payment_kind_pick % 8 == 1);
+    let found = contested
+        .and_then(|id| model.payments.get_key_value(&id))
+        .or(stuck)
+        .or(begun)
+        .or_else(|| newest().nth(usize::from(payment_pick) % 6));
     let steps = [Sent, Sent, Failed, Confirmed, Confirmed, Withdrawn, Reversed];
     let payment = found.map_or(PaymentId(Position { index: u64::MAX, offset: 0 }), |(id, _)| *id);
     let by = match found.map(|(_, record)| record.payee) {
@@ -290,10 +298,11 @@ pub(super) fn bill_number(pick: u8) -> Reference {
 }
 
 /// The parts of a payment that are not refunded yet, in the order of a refund.
-fn refundable_parts(payment: &PaymentRecord) -> Vec<u64> {
+fn refundable_parts(payment: &PaymentRecord, debt: u64) -> Vec<u64> {
     let own = payment.own.amount.get() - payment.own.refunded.get();
     let mut parts: Vec<u64> = payment.legs.iter().map(|leg| leg.amount.get() - leg.refunded.get()).collect();
     parts.insert(if payment.own_first { 0 } else { parts.len() }, own);
+    parts.extend((debt > 0).then_some(debt));
     parts.push(payment.cash.get() - payment.cash_refunded.get());
     parts.reverse();
     parts

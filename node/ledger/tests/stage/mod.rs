@@ -24,6 +24,10 @@
 //! premiums                   all premiums that were paid
 //! calendar YEAR              the holidays and extra working days
 //! history NAME               the grants and payments of a person, the newest first
+//! bills NAME                 the bills of a person as they stand, as patient and as donor
+//! money RELATION             where the money of a relation is
+//! lowered RECOVERY           the bill of a recovery if it was lowered since, and the patient's later bills there
+//! debts MONTH                the changes of the areas' debts for withdrawn recoveries
 //! feed NAME                  the parties and postings of the transaction with this name
 //! book PROVINCE              what the own book of a province must show
 //! movements MONTH            the changes of debts between areas
@@ -50,6 +54,7 @@
 #[path = "../fields/mod.rs"]
 pub mod fields;
 
+mod bills;
 mod list;
 pub mod names;
 mod print;

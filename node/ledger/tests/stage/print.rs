@@ -421,6 +421,9 @@ pub fn event(stage: &Stage, event: &Event) -> String {
             let recovered = recovered.map(|part| format!(", of which {} recovered", part.get()));
             format!("revision {revision} stands: aid {}{}", aid.get(), recovered.unwrap_or_default())
         }
+        Event::DebtSet { payment, debt } => {
+            format!("the area owes {} for {}", debt.get(), record_name(stage, payment.0))
+        }
         Event::Ticked { forgotten } => format!("tick: {forgotten} forgotten"),
         Event::RulesActivated { level } => format!("rules of level {level} in force"),
         Event::TimeSetBack { from, requests_from } => {

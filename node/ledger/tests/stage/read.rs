@@ -150,6 +150,9 @@ impl CommandReader<'_, '_> {
                     vec![as_caller(paid.beneficiary), Caller::Agency(state.effective_area(paid.area))]
                 }
             }),
+            "recovery" => state.refunds.get(ledger::RefundId(at)).map_or(vec![], |refund| {
+                vec![Caller::Agency(state.effective_area(state.payments[refund.payment].area))]
+            }),
             _ => vec![],
         };
         self.parties.extend(found);

@@ -229,6 +229,7 @@ fn refund(stage: &Stage, record: &RefundRecord) -> String {
     }
     if let Some(recovery) = &record.recovery {
         line += &format!("{} ({})", acted_by("recovered", Some(recovery.by)), recovery.file.as_str());
+        line.extend(recovery.withdrawn.map(|file| format!(", withdrawn ({})", file.as_str())));
     }
     if record.undone {
         line += ", undone";

@@ -16,8 +16,12 @@ use std::fmt::Write;
 /// The commands of this module, with the number of their arguments.
 pub const VIEWS: &[(&str, usize)] = &[
     ("areas", 2),
+    ("bills", 1),
     ("book", 1),
+    ("debts", 1),
     ("feed", 1),
+    ("lowered", 1),
+    ("money", 1),
     ("movements", 1),
     ("history", 1),
     ("report", 1),
@@ -38,6 +42,10 @@ pub fn view(stage: &Stage, words: &[&str], out: &mut String) -> Result<()> {
                 .expect("text");
             Ok(())
         }
+        ["bills", who] => super::bills::of_person(stage, who, out),
+        ["debts", of] => super::bills::debts(stage, of, out),
+        ["lowered", recovery] => super::bills::lowered(stage, recovery, out),
+        ["money", of] => super::bills::money(stage, of, out),
         ["book", of] => book_accounts(stage, of, out),
         ["feed", of] => feed(stage, of, out),
         ["movements", of] => movements(stage, of, out),
