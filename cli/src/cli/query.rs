@@ -639,6 +639,11 @@ fn record(response: Value, name: &str) -> QueryResult {
     let text = match name {
         "person" => person::record(found),
         "payment" => payment::record(found),
+        "relation" => {
+            let mut relation = found.clone();
+            relation["money"] = response["money"].clone();
+            show::record(&relation)
+        }
         _ => show::record(&payment::without_hidden_sums(found.clone())),
     };
     QueryResult { response, text }
