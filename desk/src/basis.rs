@@ -212,8 +212,8 @@ fn line_facts(line: &pb::ClearingLine, purpose: LineUse, province: &str) -> Valu
     }
 }
 
-/// What a forecast promises beyond the records: whose money pays a premium, or which relations a death ends. None for
-/// every other forecast.
+/// What a forecast promises beyond the records: whose money pays a premium or a withdrawn recovery, or which relations a
+/// death ends. None for every other forecast.
 pub fn promise(forecast: &Outcome) -> Option<Value> {
     let Outcome::Done(receipt) = forecast else { return None };
     let events = || receipt.events.iter().filter_map(|event| event.kind.as_ref());
@@ -221,6 +221,10 @@ pub fn promise(forecast: &Outcome) -> Option<Value> {
         Kind::Settled(settled) => {
             let legs: Vec<Value> = settled.legs.iter().map(|leg| json!([leg.relation, leg.amount])).collect();
             Some(json!({"own": settled.own, "legs": legs, "cash": settled.cash}))
+        }
+        Kind::DebtSet(set) => {
+            let is_reversed = events().any(|event| matches!(event, Kind::RefundUndone(_)));
+            Some(json!({"is_reversed": is_reversed, "debt": set.debt}))
         }
         Kind::DeathRegistered(_) => {
             Some(json!({"ends": events().filter_map(ended_relation).collect::<Vec<_>>()}))

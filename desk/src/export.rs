@@ -120,7 +120,7 @@ fn row(item: &Item, step: &Step) -> Vec<Cell> {
     let cell = |value: Option<&str>| {
         value.filter(|value| !value.is_empty()).map_or(Cell::Blank, |value| text(value.to_owned()))
     };
-    let record = fields["relation"].as_str().or(fields["payment"].as_str());
+    let record = ["relation", "payment", "recovery"].into_iter().find_map(|name| fields[name].as_str());
     let particulars = record.and_then(|id| item.particulars.as_ref()?.get(id));
     // The first of some fields that the transaction has, or its party, or its record.
     let field = |names: &[&str]| {
@@ -128,7 +128,8 @@ fn row(item: &Item, step: &Step) -> Vec<Cell> {
         cell(sources.flat_map(|source| names.iter().filter_map(|name| source[name].as_str())).next())
     };
     let signer = |Signer { login, name }: &Signer| text(format!("{name} {login}").trim().to_owned());
-    let amount = step.recovered().or(fields["amount"].as_str()).and_then(yuan::parse);
+    let withdrawn = particulars.and_then(|recovery| recovery["amount"].as_str());
+    let amount = step.recovered().or(fields["amount"].as_str()).or(withdrawn).and_then(yuan::parse);
     let reference = item.reference_of(step);
     let check = item.check.as_ref();
     vec![

@@ -3,7 +3,7 @@
 use crate::desk::Desk;
 use crate::error::{Error, Result};
 use crate::identity_number;
-use crate::staff::Clerk;
+use crate::staff::{Clerk, SUPERVISORS};
 use axum::Extension;
 use axum::extract::State;
 use axum::http::{StatusCode, Uri, header};
@@ -19,6 +19,8 @@ const RECORDS: &str = "activity applications areas bills cases cluster decisions
     policy proofs provinces refunds relations server";
 /// The lists of a whole office below these, which no page needs.
 const BULK: [&str; 3] = ["accounts", "aid", "book-accounts"];
+/// The list of a whole office that only its supervisors read.
+const SUPERVISED: &str = "lowered-bills";
 
 /// No header of the browser goes to the node, so nobody can choose another name.
 pub async fn pass_on(
@@ -31,6 +33,9 @@ pub async fn pass_on(
     let is_record = RECORDS.split_whitespace().any(|record| parts.first() == Some(&record));
     if !is_record || parts.iter().any(|part| BULK.contains(part)) {
         return Err(Error::not_found());
+    }
+    if parts.contains(&SUPERVISED) {
+        clerk.require_any(SUPERVISORS)?;
     }
     identity_number::refuse_in(&path)?;
     // A node has made the token of a page, whose digits may look like anything.
