@@ -12,17 +12,11 @@ export function paidOutside({ partial, revised, total, fund, amount }) {
   return Math.max(0, fen(total) - fen(fund) - fen(amount));
 }
 
-/**
- * The fen that an agency has recovered of a payment, or of one of its legs. Reversed recoveries do not count.
- * @param {Api.Payment} payment
- * @param {number} [leg]
- */
-export function recovered(payment, leg) {
-  const refunds = payment.refunds;
-  const recoveries = refunds.filter(refund => refund.recovered_by && !refund.undoes && !refund.undone);
-  const parts = leg === undefined ? recoveries : recoveries.flatMap(refund => refund.legs).filter(part => part.leg === leg);
-  return parts.reduce((all, part) => all + fen(part.amount), 0);
-}
+/** @param {Api.RefundRecord} refund True for a recovery whose money the payers still have. */
+export const isRecovery = refund => Boolean(refund.recovered_by) && !refund.undoes && !refund.undone;
+
+/** @param {Api.Payment} payment The fen that an agency has recovered of it. Reversed recoveries do not count. */
+export const recovered = ({ refunds }) => refunds.filter(isRecovery).reduce((all, refund) => all + fen(refund.amount), 0);
 
 /**
  * The fen that have gone back of a payment. Of a bill with revisions, the ledger knows that only of the aid.
@@ -30,26 +24,18 @@ export function recovered(payment, leg) {
  */
 export const wentBack = ({ revised, refunded, legs }) => revised ? legs.reduce((all, leg) => all + fen(leg.refunded), 0) : fen(refunded);
 
-/**
- * Says what has gone back of a payment, or of one of its legs. Empty if nothing has.
- * @param {Api.Payment} payment
- * @param {number} [leg]
- */
-export function backWords(payment, leg) {
+/** @param {Api.Payment} payment Says what has gone back of it. Empty if nothing has. */
+export function backWords(payment) {
   if (payment.reversed) return t('part.reversed');
-  const byAgency = recovered(payment, leg);
-  const byInstitution = (leg === undefined ? wentBack(payment) : fen(payment.legs[leg].refunded)) - byAgency;
+  const byAgency = recovered(payment);
+  const byInstitution = wentBack(payment) - byAgency;
   const words = [byInstitution > 0 && t(payment.revised ? 'revised.lowered' : 'part.back', { amount: yuan(byInstitution) }),
     byAgency > 0 && t('part.recovered', { amount: yuan(byAgency) })];
   return words.filter(Boolean).join(t('comma'));
 }
 
-/**
- * The same as a line below an amount in a list.
- * @param {Api.Payment} payment
- * @param {number} [leg]
- */
-export function refunded(payment, leg) {
-  const words = backWords(payment, leg);
+/** @param {Api.Payment} payment The same as a line below an amount in a list. */
+export function refunded(payment) {
+  const words = backWords(payment);
   return words !== '' && h('p.muted', words);
 }

@@ -95,6 +95,7 @@ export const en = {
     sums: 'Looked at the other sums of the latest {count} payments. ',
     asked: 'Looked at the references and bills of {count} {count:institution|institutions} with payments lately. ',
     add: 'For another institution, write its code first: H41010000001 {text}.',
+    bills: ' If the amount of a bill has changed, search for it on the page of the patient.',
     institution: '{institution} has no such reference, bill or amount. Check them, and try again.',
   },
   payment: {
@@ -106,7 +107,7 @@ export const en = {
     payment: 'Payment', institution: 'Institution', use: 'For', reference: 'Reference', bill: 'Bill',
     total: 'Whole fee', fund: 'Paid by the fund', check: 'Receipt',
     med_type: 'Kind of treatment', treated_on: 'Treated on', booked_on: 'Booked on', outside: 'Paid outside the ledger',
-    besides: 'Another {amount} yuan were paid outside the ledger', rest: '{amount} yuan paid outside the ledger. The rest: {rest}',
+    rest: '{amount} yuan paid outside the ledger. The rest: {rest}',
     'rest.more': "The province's platform usually pays the first part from the own account, and has its details.",
   },
   // A bill that was sent as revisions.
@@ -123,6 +124,14 @@ export const en = {
     paid: 'Aid of {amount} yuan', changed: 'The aid is now {amount} yuan', asked: '{amount} asked for', leg: '{amount} from a {donor}',
     back: '{amount} back to a {donor}', again: '{amount} from a {donor} again', replaces: 'Replaces the payment {payment}',
     then: 'Aid did not cover {cash} at that time', lowered: '{amount} of the aid went back', gap: '; ',
+  },
+  // The list of a person's bills.
+  bills: {
+    amount: 'Amount now', recovered: 'Recovered', own: '{amount} own account', part: 'pays {amount} now', debt: 'the area owes {amount}',
+    why: 'Why a part was left to pay', SETTLED: 'Settled', RECOVERED: 'Has a recovery', CANCELLED: 'Cancelled',
+    PREMIUM_RESIDENT: "residents' premium of {year}", PREMIUM_CARE: 'care premium of {year}',
+    find: 'Find by amount', none: 'No bill has {amount} yuan', odd: 'Enter an amount, such as 700 or 700.50',
+    failed: 'The search has failed. Try again',
   },
   // A payment of which the reader sees only what donors have paid.
   partial: {
@@ -176,9 +185,9 @@ export const en = {
     DAUGHTERS_CHILD: "daughter's child",
   },
   quota: {
-    parts: '{limit} in all, {used} used', held: '{amount} held', direct: 'Paid directly',
-    historic: '{amount} of the rest from the first wallet', returned: 'another {amount} taken out unspent',
-    counted: "What a quota has used includes recoveries, and refunds after its end: these go to the donor's account. Quota that was taken out may stay frozen for a while.",
+    parts: '{granted} given, {paid} paid', held: '{amount} held', direct: 'Paid directly',
+    historic: '{amount} of the rest from the first wallet', returned: '{amount} returned to the donor',
+    frozen: '{amount} still frozen (free by {time})',
     until: 'valid until {time}',
     month: '{amount} this month', payment_max: 'at most {amount} a payment', month_max: 'at most {amount} a month',
     applications: '{count} {count:application waits|applications wait} for the province, and {count:is|are} no quota yet',
@@ -190,8 +199,8 @@ export const en = {
     DECEASED: 'Deceased',
   },
   column: {
-    time: 'Time', place: 'Where', institution: 'Institution', amount: 'Amount', own: 'Own', family: 'Family',
-    cash: 'Cash', province: 'Province', role: 'Role', lag: 'Lag', version: 'Version',
+    time: 'Time', place: 'Where', institution: 'Institution', amount: 'Amount',
+    province: 'Province', role: 'Role', lag: 'Lag', version: 'Version',
   },
 
   // 节点
@@ -235,7 +244,11 @@ export const en = {
     missing: 'Earlier refunds are not listed',
     'missing.more': 'They count in the months in which they were made. The amounts below leave them out.',
     recovered: '{amount} recovered by {office}, case {file}', unrecovered: 'The recovery of {amount} was reversed, case {file}',
-    void: ' (reversed since)', account: " (in the donor's account)", transit: ' (in a balance that is being transferred)',
+    void: ' (reversed since)',
+    withdrawal: 'The recovery of {amount} was withdrawn, case {file}', retaken: 'withdrawn (case {file}), and the money was taken again',
+    kept: 'withdrawn (case {file}): the money is not taken again, and the area bears it',
+    debt: 'A recovery was withdrawn, so the area owes the institution {amount} yuan.',
+    account: " (in the donor's account)", transit: ' (in a balance that is being transferred)',
   },
   cancellation: {
     confirmed: 'The platform has cancelled the settlement', unanswered: "A cancellation waits for the platform's answer",
@@ -252,14 +265,14 @@ export const en = {
     nothing: 'They have no account of their own, and no relation.', refused: 'No bill can be paid now. {why}',
     place: 'For a bill of this institution', code: 'Enter the 12 characters of its code',
     identity: 'Do not enter identity numbers here: the ledger has none. gongji query overview finds the id for a number.',
-    short: 'This is a short form: enter the whole id', available: 'Available in the account', returning: 'Returns on {day}',
-    retained: 'Refund retained until {day}',
+    short: 'This is a short form: enter the whole id', available: 'Available in the account', returning: 'Of that, returns on {day}',
+    retained: 'Retained refunds', 'retained.until': 'Included above, and free by {day}',
     credited: 'All credits', debited: 'All debits', paid_out: 'All payouts', relation: 'relation',
-    direct: 'Direct aid, {used} used so far',
+    direct: 'Direct aid, {paid} paid',
     unused: '{amount} unused', to: 'To a {kin}', from: 'From a {kin}', cash: 'Why {cash} was paid in cash',
     unpaid: 'The ledger has no bill or premium of theirs.', aid: 'Paid for relatives', proposed: 'Relations that are not accepted yet',
     'ended.received': 'Ended relations, as beneficiary', 'ended.given': 'Ended relations, as donor', grants: 'Added to quotas',
-    used: '{used} used', stopped: 'It cannot pay now. {why}',
+    stopped: 'It cannot pay now. {why}',
   },
   // The own account, above all one that its province keeps.
   own: {
@@ -270,7 +283,7 @@ export const en = {
     home: "The own account pays through the province's platform, not through the ledger.", returns: "Returns to the province's book",
     area: 'Account kept in', payments: 'Payments (only what the ledger has seen)',
     bookings: 'Credits and debits (only what the ledger has seen)', used_up: 'The own account is used up',
-    unseen: 'unknown', unused: 'The ledger has paid nothing from the own account',
+    unused: 'The ledger has paid nothing from the own account',
   },
   deceased: {
     '': 'Registered as deceased', dated: 'Registered as deceased; died on {day}', heirs: 'The balance belongs to the heirs.',

@@ -39,14 +39,20 @@ function sharesOf({ cash, own, legs }, parts) {
 
 /** @type {(refund: Api.RefundRecord, payment: Api.Payment) => string} Names a recovery, or its reversal. Empty for any other refund. */
 export function recoveryTitle(refund, payment) {
-  const { recovered_by: by, file } = payment.refunds.find(other => other.refund === refund.undoes) || refund;
+  const { recovered_by: by, file, withdrawal } = payment.refunds.find(other => other.refund === refund.undoes) || refund;
+  if (refund.undoes && withdrawal) return t('refund.withdrawal', { amount: money(refund.amount), file: withdrawal });
   return by ? t(refund.undoes ? 'refund.unrecovered' : 'refund.recovered', { amount: money(refund.amount), office: agencyName(by), file }) : '';
 }
+
+/** @param {Api.RefundRecord} refund What has become of the money of a withdrawn recovery. Empty for any other refund. */
+export const withdrawalWords = ({ withdrawal, undone }) =>
+  withdrawal ? t(undone ? 'refund.retaken' : 'refund.kept', { file: withdrawal }) : '';
 
 /** @type {(refund: Api.RefundRecord, payment: Api.Payment, parts: Part[]) => Step} A refund, a recovery, or the reversal of one. */
 function refundOf(refund, payment, parts) {
   const title = recoveryTitle(refund, payment) || t(refund.undoes ? 'refund.undone' : 'life.refund', { amount: money(refund.amount) });
-  return { at: refund.at, id: refund.refund, more: sharesOf(refund, parts), title: title + (refund.undone ? t('refund.void') : '') };
+  const more = [sharesOf(refund, parts), withdrawalWords(refund)].filter(Boolean).join(t('revised.gap'));
+  return { at: refund.at, id: refund.refund, more, title: title + (refund.undone && !refund.withdrawal ? t('refund.void') : '') };
 }
 
 /** @type {(cancellation: Api.Cancellation) => Step} A cancellation at the province's platform (rule `reversal-cancellation`). */

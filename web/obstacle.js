@@ -24,14 +24,22 @@ const capital = text => text.charAt(0).toUpperCase() + text.slice(1);
 /** @param {Api.Skipped} skipped gongji.v1.Skipped: a relative who was passed over. */
 export const skippedWords = skipped => capital(t('obstacle', { who: donorOf(null), why: ruleWords(skipped.reason, skipped) }));
 
-/**
- * One reason for the cash of a payment, with its source in front of it.
- * @param {Api.Obstacle} obstacle
- * @param {Api.Payment} payment
- */
-export function whyCash(obstacle, payment) {
+/** @param {Api.Obstacle} obstacle True if it is about the patient's own account. */
+const isOwn = ({ relation, kind, reason }) => !relation && kind !== 'OBSTACLE_KIND_NO_RELATION' && reason !== 'REASON_BILL_RECOVERED';
+
+/** @type {(obstacle: Api.Obstacle, own: string) => string} One reason, with its source in front of it. */
+function whyCash(obstacle, own) {
   // The ledger knows that an account was empty only if it has taken the last of its money.
-  if (obstacle.kind === 'OBSTACLE_KIND_NO_OWN_MONEY') return t(payment.own && fen(payment.own.amount) ? 'own.used_up' : 'own.unused');
-  const who = obstacle.relation ? donorOf(obstacle) : obstacle.reason && t('part.own'), why = obstacleWords(obstacle);
+  if (obstacle.kind === 'OBSTACLE_KIND_NO_OWN_MONEY') return t(fen(own) ? 'own.used_up' : 'own.unused');
+  const who = obstacle.relation ? donorOf(obstacle) : isOwn(obstacle) && t('part.own'), why = obstacleWords(obstacle);
   return capital(who ? t('obstacle', { who, why }) : why);
 }
+
+/**
+ * The reasons why a part of a bill is left to pay.
+ * @param {Api.Obstacle[]} obstacles
+ * @param {boolean} isRevised A revision never asks the own account.
+ * @param {string} [own] What the own account has paid.
+ */
+export const reasonsFor = (obstacles, isRevised, own = '0.00') =>
+  obstacles.filter(obstacle => !isRevised || !isOwn(obstacle)).map(obstacle => whyCash(obstacle, own));

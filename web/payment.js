@@ -5,9 +5,9 @@ import { dailyPage } from './daily.js';
 import { h } from './dom.js';
 import { life, seesMonths } from './life.js';
 import { latest, lookup, results } from './lookup.js';
-import { skippedWords, whyCash } from './obstacle.js';
+import { reasonsFor, skippedWords } from './obstacle.js';
 import { addr, another, answer, asOf, bar, command, facts } from './parts.js';
-import { billHeadline, billLife, rest } from './revisions.js';
+import { billHeadline, billLife, debtNotice, rest } from './revisions.js';
 import { saveButton } from './save.js';
 import { seek } from './seek.js';
 import { find, get, hasRole } from './server.js';
@@ -81,7 +81,7 @@ const relationsOf = parts => Promise.all(parts.map(part => seesPersons() &&
 /** The reasons for the cash. Without any, the relatives who were passed over although others have paid all. */
 function reasons(payment) {
   const { obstacles, skipped, cash, partial } = payment;
-  const found = obstacles.length ? obstacles.map(one => whyCash(one, payment)) : skipped.map(skippedWords);
+  const found = obstacles.length ? reasonsFor(obstacles, false, payment.own?.amount) : skipped.map(skippedWords);
   return found.length > 0 && h('section.passed',
     h('h2', partial ? t('partial.obstacles') : obstacles.length ? t('overview.cash', { cash: money(cash) }) : t('obstacle.skipped')),
     h('ul', found.map(words => h('li', words))),
@@ -110,7 +110,7 @@ function paymentFacts(payment) {
 
 /** What stands beside a payment, or beside a bill with its last payment. `record` is either. */
 const beside = (payment, record, header, actionsOf) => h('aside', another(t('payment.another')), payment && [paymentFacts(payment),
-  actionsOf?.(payment),
+  actionsOf?.(payment, record.payments || [payment]),
   !payment.partial && h('p.links', h('a', { href: `#/proof/${payment.payment}` }, t('payment.check')), receipt(payment))],
 asOf(header), h('details', h('summary', t('raw')), h('pre', JSON.stringify(record, null, 2))));
 
@@ -122,7 +122,7 @@ async function showBill(issuer, number, actionsOf) {
   const relations = new Map(found.filter(Boolean).map(one => [one.relation, one]));
   const place = last ? word('occasion', last.usage, { area: area(last.area), year: last.premium_year }) : issuer;
   return h('div.payment.revised', answer(billHeadline(bill), t('revised.of', { place, number })),
-    h('div.records', rest(bill), billLife(bill, relations)), beside(last, bill, header, actionsOf),
+    h('div.records', debtNotice(bill), rest(bill), billLife(bill, relations)), beside(last, bill, header, actionsOf),
     command(`gongji query bill ${issuer} ${number}${addr()}`));
 }
 
@@ -132,6 +132,13 @@ async function successorOf({ partial, refunds }) {
   return last && (await find(`/v1/payments/${last.refund}`))?.payment.payment;
 }
 
+/** Only the record of a bill has the area's debt, so a payment without a bill's number names just the withdrawal. */
+async function debtOf({ payment, institution, bill: number, refunds }) {
+  const isOwed = number && refunds.some(refund => refund.withdrawal && !refund.undone);
+  const bill = isOwed && (await find(`/v1/bills/${institution}/${encodeURIComponent(number)}`))?.bill;
+  return bill && bill.payments[0]?.payment === payment ? debtNotice(bill) : null;
+}
+
 async function show(found, actionsOf) {
   const { payment, header } = found;
   if (payment.revised) return showBill(payment.institution || payment.area.slice(0, 2), payment.bill, actionsOf);
@@ -139,7 +146,7 @@ async function show(found, actionsOf) {
   const parts = partsOf(payment, relations), successor = await successorOf(payment);
   return h('div.payment', answer(headline(payment, parts), occasion(payment) + partNote(payment), payment.reversed ? 'down' : 'well'),
     split(parts), h('div.records', successor && h('p.links', h('a', { href: `#/payment/${successor}` }, t('revised.replaced', { payment: successor }))),
-      reasons(payment), life(payment, parts, found.hold)),
+      await debtOf(payment), reasons(payment), life(payment, parts, found.hold)),
     beside(payment, payment, header, actionsOf),
     command(`gongji query payment ${payment.payment}${addr()}`));
 }

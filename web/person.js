@@ -1,11 +1,12 @@
 // 个人查询: what would pay a person's bill, and what has become of the person's money. Every amount is the ledger's.
 import { area } from './areas.js';
 import { h } from './dom.js';
-import { histories, link } from './history.js';
+import { histories } from './history.js';
 import { lookup } from './lookup.js';
 import { obstacleWords } from './obstacle.js';
+import { link } from './paged.js';
 import { addr, another, asOf, bar, command, copyButton, section, site } from './parts.js';
-import { originWords, quotaWords, waitingWords } from './relation.js';
+import { moneyWords, originWords, waitingWords } from './relation.js';
 import { find, get } from './server.js';
 import { headline, isDeceased, isOutside, notices, personFacts } from './standing.js';
 import { isInstitution, isPerson } from './target.js';
@@ -21,7 +22,8 @@ import { donorOf, fen, money, t } from './words.js';
  */
 
 /** The sources of a payment in the order in which they are used. */
-function order({ person, spendable: { sources, refusal } }, actionsOf) {
+async function order({ person, spendable: { sources, refusal } }, actionsOf) {
+  const sums = await Promise.all(sources.map(({ relation }) => relation && moneyWords(relation)));
   const whole = ({ relation, amount }) => fen(relation && !relation.direct ? relation.limit : amount);
   const widest = Math.max(1, ...sources.map(whole));
   const row = (source, at) => {
@@ -35,7 +37,7 @@ function order({ person, spendable: { sources, refusal } }, actionsOf) {
     if (!relation && isOutside(person)) return h('li', number, name, h('span.muted', t('own.unknown')), h('p.muted', t('own.home')));
     // No source is asked for a bill that would be refused, so its zeros are no balances.
     return h('li', number, name, h('strong', refusal ? '–' : money(amount)), strip, obstacle && h('p.why', obstacleWords(obstacle)),
-      relation && [waitingWords(relation) !== '' && h('p.why', waitingWords(relation)), h('p.muted', quotaWords(relation)),
+      relation && [waitingWords(relation) !== '' && h('p.why', waitingWords(relation)), h('p.muted', sums[at]),
         h('p.muted', originWords(relation)), relation.proposed_at_counter && site.senderOf?.(relation.relation), actionsOf(relation)]);
   };
   return section(t('person.order'), h('ol.order', sources.map(row),
@@ -72,11 +74,11 @@ export async function personPage([given, code = ''], _frame, { ofPerson, ofRelat
   const { person } = found, id = person.person, institution = isInstitution(code) ? code : '';
   const { header, spendable } = await get(`/v1/persons/${id}/spendable?institution=${institution}`);
   const records = { person, spendable }, actionsOf = relation => ofRelation?.(relation, records);
-  const [first, warnings, lists] = await Promise.all([headline(person, spendable, institution), notices(person, given),
-    histories(records, actionsOf)]);
+  const [first, warnings, sources, lists] = await Promise.all([headline(person, spendable, institution), notices(person, given),
+    !isDeceased(person) && order(records, actionsOf), histories(records, actionsOf)]);
   return h('div.person', first,
-    h('div.records', ofPerson?.(records), warnings, !isDeceased(person) && order(records, actionsOf), lists),
+    h('div.records', ofPerson?.(records), warnings, sources, lists),
     h('aside', another(t('person.another')), ids(person), personFacts(person),
-      !isDeceased(person) && place(id, institution), h('p.muted', t('quota.counted')), h('p.muted', t('person.names')), asOf(header)),
+      !isDeceased(person) && place(id, institution), h('p.muted', t('person.names')), asOf(header)),
     command(`gongji query overview ${id}${institution && ` --institution ${institution}`}${addr()}`));
 }

@@ -14,24 +14,23 @@ const unlessZero = (key, amount) => fen(amount) > 0 && t(key, { amount: money(am
 /** @param {{relation: string}} relation Its id, which ends it at a counter. */
 export const relationId = ({ relation }) => `${t('overview.relation')} ${relation}`;
 
-/** @param {Relation} relation */
-function directWords({ used, direct: { limits, spent_this_month: spent } }) {
-  return line([t('overview.direct', { used: money(used) }), t('quota.month', { amount: money(spent) }),
-    limits?.payment_max && t('quota.payment_max', { amount: money(limits.payment_max) }),
-    limits?.month_max && t('quota.month_max', { amount: money(limits.month_max) })]);
-}
+/** @param {Relation['direct']} direct */
+const limitWords = ({ limits, spent_this_month: spent }) => [t('quota.month', { amount: money(spent) }),
+  limits?.payment_max && t('quota.payment_max', { amount: money(limits.payment_max) }),
+  limits?.month_max && t('quota.month_max', { amount: money(limits.month_max) })];
 
-/** @param {Relation} relation The sums of one that is active. */
-export function quotaWords(relation) {
-  const { direct, limit, used, held, historic, returned, expires_at: until } = relation;
-  return line([direct ? directWords(relation) : t('quota.parts', { limit: money(limit), used: money(used) }),
-    unlessZero('quota.held', held), unlessZero('quota.historic', historic), unlessZero('quota.returned', returned),
-    until && t('quota.until', { time: second(until) })]);
+/** @param {Relation} relation Where its money is, also after its end. The unused quota stands beside these words. */
+export async function moneyWords({ relation, state, direct, historic, expires_at: until }) {
+  const found = await find(`/v1/relations/${relation}`);
+  if (!found) return '';
+  const { granted, paid, held, frozen, frozen_until: free, returned } = found.money;
+  const terms = [...direct ? limitWords(direct) : [], unlessZero('quota.historic', historic),
+    until && t('quota.until', { time: second(until) })];
+  return line([t(direct ? 'overview.direct' : 'quota.parts', { granted: money(granted), paid: money(paid) }),
+    unlessZero('quota.held', held), unlessZero('quota.returned', returned),
+    fen(frozen) > 0 && t('quota.frozen', { amount: money(frozen), time: second(free) }),
+    ...state === 'RELATION_STATE_ACTIVE' ? terms : []]);
 }
-
-/** @param {Relation} relation The sums of one that was released. */
-export const releasedWords = ({ used, returned }) =>
-  line([t('overview.used', { used: money(used) }), unlessZero('quota.returned', returned)]);
 
 /** @param {Relation} relation The money that was asked for, and is no quota yet. Empty if there is none. */
 export const waitingWords = ({ applications, offers }) => line([

@@ -1,7 +1,7 @@
 // A bill that was sent as revisions. They state only the aid, so nothing here says what the till has done.
 import { h } from './dom.js';
-import { clearingOf, recoveryTitle, timeline } from './life.js';
-import { whyCash } from './obstacle.js';
+import { clearingOf, recoveryTitle, timeline, withdrawalWords } from './life.js';
+import { reasonsFor } from './obstacle.js';
 import { donorOf, fen, money, t } from './words.js';
 
 /** @typedef {Map<string, Api.Relation>} Relations Those that the reader may see, by their ids. */
@@ -13,18 +13,15 @@ export const billHeadline = ({ aid, recovered }) =>
     recovered: money(recovered),
   });
 
-/** @param {Api.Payment} payment Why its relatives have paid no more. A revision never asks the own account. */
-export const relativesReasons = payment =>
-  payment.obstacles
-    .filter(({ relation, kind }) => relation || kind === 'OBSTACLE_KIND_NO_RELATION')
-    .map(obstacle => whyCash(obstacle, payment));
+/** @param {Api.BillRecord} bill What the area owes the institution for withdrawn recoveries. */
+export const debtNotice = ({ debt }) =>
+  fen(debt) > 0 && h('section.notices', h('p.why', t('refund.debt', { amount: money(debt) })));
 
 /** @param {Api.BillRecord} bill What the last revision has asked for, and why the aid is not more than it is. */
-export function rest({ revision, asked = '0.00', unaided, recovered, payments: [last] }) {
+export function rest({ revision, asked = '0.00', unaided, recovered, obstacles }) {
   const values = { revision, asked: money(asked), unaided: money(unaided) };
   const kind = !fen(asked) ? 'zero' : fen(unaided) ? 'short' : fen(recovered) ? 'asks' : 'whole';
-  // A payment has the reasons of its own revision. A later one that has moved no money has left none.
-  const reasons = kind === 'short' && last?.amount === asked && last.cash === unaided ? relativesReasons(last) : [];
+  const reasons = reasonsFor(obstacles, true);
   return h(
     'section.passed',
     h('h2', t(`revised.${kind}`, values)),
@@ -56,7 +53,7 @@ function stepOf({ decision, at, paying }, { payments }, relations) {
     words.push(
       t('revised.asked', { amount: money(paid.amount) }),
       ...paid.legs.map(leg => share('revised.leg', leg, leg.amount)),
-      ...(fen(paid.cash) ? [t('revised.then', { cash: money(paid.cash) }), ...relativesReasons(paid)] : []),
+      ...(fen(paid.cash) ? [t('revised.then', { cash: money(paid.cash) }), ...reasonsFor(paid.obstacles, true)] : []),
     );
   }
   const recovery = owner && refund && recoveryTitle(refund, owner);
@@ -65,7 +62,7 @@ function stepOf({ decision, at, paying }, { payments }, relations) {
     at,
     id: decision,
     title: recovery || standing,
-    more: [...words, ...(recovery ? [standing] : [])].join(t('revised.gap')),
+    more: [...words, ...(recovery ? [standing, withdrawalWords(refund)] : [])].filter(Boolean).join(t('revised.gap')),
   };
 }
 

@@ -37,6 +37,7 @@ export async function seek(text) {
   const looked = [
     shares && t(shares.older ? 'seek.shares' : 'seek.all', { count: brief(shares.searched, ' ') }),
     amount && near.length > 0 && t('seek.sums', { count: near.length }),
-    codes.length > 0 && t('seek.asked', { count: codes.length }), wanted > 0 && t('seek.add', { text })];
+    codes.length > 0 && t('seek.asked', { count: codes.length }), wanted > 0 && t('seek.add', { text }),
+    amount && t('seek.bills')];
   return lookup('payment', text, looked.filter(Boolean).join(''));
 }

@@ -105,17 +105,18 @@ export async function notices(person, asked) {
 /** @type {(label: string, amount: string) => string[]|false} A row of the facts, unless its amount is zero. */
 const unlessZero = (label, amount) => fen(amount) > 0 && [label, money(amount)];
 
-/** @param {Api.Person} person The sums of the account. */
+/** @param {Api.Person} person The sums of the account. Retained refunds are a part of them, so they get no sum of their own. */
 function sums({ account, returning, retained = [] }) {
-  const later = returning;
-  const frozen = [unlessZero(t('person.reserved'), account.reserved), unlessZero(t('person.held'), account.held),
-    ...later.map(({ returns_at: at, amount }) => [t('overview.returning', { day: day(at) }), money(amount)]),
-    ...retained.map(one => [t('overview.retained', { day: day(one.returns_at) }), money(one.amount)])];
+  const frozen = [unlessZero(t('person.reserved'), account.reserved),
+    ...returning.map(({ returns_at: at, amount }) => [t('overview.returning', { day: day(at) }), money(amount)]),
+    unlessZero(t('person.held'), account.held)];
+  const last = retained.map(one => day(one.returns_at)).sort().pop();
+  const retention = last && [t('overview.retained'), t('overview.retained.until', { day: last })];
   if (account.outside) {
     return [[t('own.balance'), t('own.unknown')], account.uncovered && [t('person.quotas'), t('person.uncovered')], ...frozen,
-      unlessZero(t('own.returns'), account.available)];
+      unlessZero(t('own.returns'), account.available), retention];
   }
-  return [[t('overview.available'), money(account.available)], ...frozen,
+  return [[t('overview.available'), money(account.available)], ...frozen, retention,
     .../** @type {const} */ (['credited', 'debited', 'paid_out']).map(key => unlessZero(t(`overview.${key}`), account[key]))];
 }
 

@@ -78,6 +78,7 @@ export const zh = {
     all: '已检索全部结算的个人负担金额。', shares: '已检索最近 {count}笔结算的个人负担金额。',
     sums: '另已检索最近 {count} 笔结算的其他金额。', asked: '已检索最近收款的 {count} 家机构的单据号和机构流水号。',
     add: '其他机构请先输入机构编码，例如 H41010000001 {text}。',
+    bills: '金额有过调整的单据，请在参保人页面按当前金额查找。',
     institution: '{institution} 无此单据号、机构流水号或金额，请核对后重新查询。',
   },
   payment: {
@@ -87,7 +88,7 @@ export const zh = {
     'several.more': '单据号或机构流水号均为 {reference}，请选择一笔。', another: '查询其他结算', payment: '结算号', institution: '机构编码',
     use: '用途', reference: '机构流水号', bill: '单据号', total: '总费用', fund: '基金支付', check: '凭证',
     med_type: '医疗类别', treated_on: '就医日期', booked_on: '记账日期', outside: '账本之外支付',
-    besides: '另有 {amount} 元在账本之外支付', rest: '账本之外支付 {amount} 元；其余 {rest}',
+    rest: '账本之外支付 {amount} 元；其余 {rest}',
     'rest.more': '账本之外的部分通常由医保平台从本人账户支付，明细以医保平台为准。',
   },
   // A bill that was sent as revisions.
@@ -104,6 +105,13 @@ export const zh = {
     paid: '共济支付 {amount} 元', changed: '共济支付变为 {amount} 元', asked: '申请 {amount}', leg: '{donor}支付 {amount}',
     back: '退回{donor} {amount}', again: '{donor}重新支付 {amount}', replaces: '取代结算 {payment}',
     then: '当时有 {cash} 元未能共济', lowered: '共济支付已退回 {amount}', gap: '；',
+  },
+  // The list of a person's bills.
+  bills: {
+    amount: '当前金额', recovered: '已追回', own: '本人账户 {amount}', part: '本人实付 {amount}', debt: '统筹区补付 {amount}',
+    why: '未能全额支付的原因', SETTLED: '已结算', RECOVERED: '有追回', CANCELLED: '已撤销',
+    PREMIUM_RESIDENT: '{year} 年居民医保费', PREMIUM_CARE: '{year} 年长护险费',
+    find: '按金额查找', none: '没有金额为 {amount} 元的单据', odd: '请输入金额，例如 700 或 700.50', failed: '查询失败，请重试',
   },
   // A payment of which the reader sees only what donors have paid.
   partial: {
@@ -149,9 +157,9 @@ export const zh = {
     DAUGHTERS_CHILD: '外孙子女',
   },
   quota: {
-    parts: '共 {limit}，已用 {used}', held: '预授权冻结 {amount}', direct: '直接支付',
-    historic: '未使用部分含历史额度 {amount}', returned: '另有 {amount} 未使用即撤出',
-    counted: '额度的“已用”不扣除追回款和关系结束后的退费，这些款项直接退回共济人的账户。撤出的额度可能暂时仍被冻结。',
+    parts: '累计设置 {granted}，已支付 {paid}', held: '预授权冻结 {amount}', direct: '直接支付',
+    historic: '未使用部分含历史额度 {amount}', returned: '已退回共济人 {amount}',
+    frozen: '仍冻结 {amount}（最迟 {time} 解冻）',
     until: '有效期至 {time}', month: '本月已用 {amount}',
     payment_max: '每笔上限 {amount}', month_max: '每月上限 {amount}',
     applications: '{count} 笔共济申请待本省落实，落实前不计入额度', offers: '{count} 笔额度待被共济人确认',
@@ -161,7 +169,7 @@ export const zh = {
     NORMAL: '正常参保', STOPPED: '停保', ARREARS: '欠费', FROZEN: '冻结', TERMINATED: '终止', DECEASED: '死亡',
   },
   column: {
-    time: '时间', place: '地点', institution: '机构', amount: '金额', own: '本人', family: '亲属', cash: '现金', province: '省份',
+    time: '时间', place: '地点', institution: '机构', amount: '金额', province: '省份',
     role: '角色', lag: '落后', version: '版本',
   },
 
@@ -197,6 +205,8 @@ export const zh = {
     undone: '撤销退费 {amount} 元', less: '因退费，{payer}应付{payee}减少 {amount} 元', missing: '另有较早的退费未列出',
     'missing.more': '退费计入其发生的月份，以下清算金额未扣除这些退费。',
     recovered: '{office}追回 {amount} 元，案号 {file}', unrecovered: '撤销追回 {amount} 元，案号 {file}', void: '（已撤销）',
+    withdrawal: '撤回追回 {amount} 元，案号 {file}', retaken: '该追回已撤回（案号 {file}），款项已重新扣取',
+    kept: '该追回已撤回（案号 {file}），款项不再扣取，改由统筹区承担', debt: '追回已撤回，统筹区应向该机构补付 {amount} 元。',
     account: '（记入共济人账户）', transit: '（记入转移途中的余额）',
   },
   cancellation: {
@@ -213,13 +223,13 @@ export const zh = {
     barred: '另有 {count} 项资金暂不可用，原因见下。', nothing: '本人无个人账户，也无有效的共济关系。',
     refused: '当前不能结算：{why}', place: '按结算机构查询', code: '请输入 12 位机构编码',
     identity: '账本不保存证件号码，请勿在此输入。请运行 gongji query overview，由证件号码查得参保人编号。',
-    short: '这是缩写，请输入完整的参保人编号', available: '账户可用余额', returning: '{day} 退回',
-    retained: '退费暂留至 {day}', credited: '累计划入',
-    debited: '累计扣减', paid_out: '累计支取', relation: '共济关系编号', direct: '家庭共济，累计已用 {used}',
+    short: '这是缩写，请输入完整的参保人编号', available: '账户可用余额', returning: '其中 {day} 退回',
+    retained: '退费暂留', 'retained.until': '已含在以上金额中，最迟 {day} 解冻', credited: '累计划入',
+    debited: '累计扣减', paid_out: '累计支取', relation: '共济关系编号', direct: '家庭共济，已支付 {paid}',
     unused: '未使用 {amount}', to: '共济给{kin}',
     from: '由{kin}共济', cash: '现金支付 {cash} 元的原因', unpaid: '账本中暂无本人的就医购药或缴费记录。', aid: '为亲属支付的记录',
     proposed: '待接受的共济关系', 'ended.received': '已结束的共济关系（本人为被共济人）',
-    'ended.given': '已结束的共济关系（本人为共济人）', grants: '额度设置记录', used: '累计已用 {used}', stopped: '当前不能使用：{why}',
+    'ended.given': '已结束的共济关系（本人为共济人）', grants: '额度设置记录', stopped: '当前不能使用：{why}',
   },
   // The own account, above all one that its province keeps.
   own: {
@@ -228,7 +238,7 @@ export const zh = {
     'aid.refused': '亲属共济当前不能使用：{why}', balance: '账户余额', unknown: '由本省记账，账本不掌握',
     home: '本人账户通过本省医保平台支付，不经本账本。', returns: '待退回本省账簿', area: '账户所在地',
     payments: '本人结算记录（仅含经本账本的部分）', bookings: '划入和扣减（仅含经本账本的部分）',
-    used_up: '本人账户可用余额已用完', unseen: '不详', unused: '本人账户未经本账本支付',
+    used_up: '本人账户可用余额已用完', unused: '本人账户未经本账本支付',
   },
   deceased: {
     '': '已登记死亡', dated: '已登记死亡，死亡日期 {day}', heirs: '账户余额支付给继承人。', no_account: '本人无个人账户，共济额度不再支付。',

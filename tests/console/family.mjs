@@ -172,6 +172,17 @@ export const hold = {
   fund: null,
 };
 
+/** The row of a payment's bill. */
+export function billRow({ payment: id, at, beneficiary, institution, area, premium, premium_year, bill, amount, aid, own, legs, obstacles }, rest = {}) {
+  const standing = id === main.payment && { amount: '426.20', aid: '340.00' };
+  return { payment: id, at, beneficiary, institution, area, premium, premium_year, bill, revision: 0, amount, aid, recovered: '0.00',
+    own: own?.amount || '0.00', debt: '0.00', state: 'BILL_STATE_SETTLED', obstacles, partial: false, payers: legs, ...standing, ...rest };
+}
+
+/** @param {{[field: string]: any}} relation Where its money is. */
+export const moneyOf = ({ limit, used, returned, unused, held }) =>
+  ({ granted: (Number(limit) + Number(returned)).toFixed(2), paid: used, returned, unused, held, frozen: '0.00' });
+
 /** Answers for `/v1/persons/{person}` and its lists. */
 export function persona([id, list], query) {
   const found = persons[id],
@@ -186,6 +197,6 @@ export function persona([id, list], query) {
   }
   if (query.get('ended') || ['grants', 'applications', 'bookings'].includes(list)) return { ...page, [list]: [] };
   if (list === 'relations') return { ...page, relations: Object.values(relations).filter(one => one[mine] === id) };
-  if (list === 'payments') return { ...page, payments: mine === 'beneficiary' && id === FATHER ? payments : [] };
+  if (list === 'bills') return { ...page, bills: mine === 'beneficiary' && id === FATHER ? payments.map(one => billRow(one)) : [] };
   return list ? null : { header: header(), person: found };
 }

@@ -166,7 +166,8 @@ test('with such an account, the first line counts only the money of relatives, a
     assert.match(text, /^.*亲属共济.*可用 250\.00 元\s+本人账户由..记账/);
     assert.doesNotMatch(text, BALANCE);
   }
-  allSay(texts, '另有 200.00 元在账本之外支付', '本人账户未经本账本支付');
+  allSay(texts, '本人账户未经本账本支付');
+  allSay([texts[1]], '另有 200.00 元在账本之外支付');
 });
 
 test('a payment behind a gateway is the rest of its bill, and does not call the own account empty', async () => {
@@ -181,7 +182,8 @@ test('a recovery names its agency and its case, and what was reversed does not c
   assert.match(page, /结算，已追回 100\.00 元。/);
   allSay([page], '退费 40.00 元（已撤销）', '撤销退费 40.00 元', '案号 YB-11（已撤销）', '撤销追回 7.00 元', '郑州经办机构追回 100.00 元，案号 YB-12');
   assert.doesNotMatch(page, /付款/, 'a settlement has the name that it has in the commands');
-  allSay([await read('father', `person/${FATHER}`), await read('latest', 'payment')], '已追回 100.00');
+  allSay([await read('latest', 'payment')], '已追回 100.00');
+  assert.match(await read('father', `person/${FATHER}`), /300\.00\s+300\.00\s+100\.00\s+有追回/);
   for (const args of [['overview', FATHER], ['history', FATHER], ['history', DAUGHTER, '--side', 'donor'], ['payment', recoveredPayment]]) {
     const printed = gongji('query', ...args);
     assert.deepEqual(printed.match(/410100 已追回.*/g), ['410100 已追回该笔结算 100.00 元，案号 YB-12'], printed);
@@ -208,8 +210,8 @@ test('a death that was revoked does not read as a death', async () => {
 });
 
 test('a former id, quota that was taken back, and what waits for others are shown', async () => {
-  allSay([await read('former', `person/${FORMER}`)], '所查编号为曾用编号', `曾用参保人编号\n\n${FORMER}`, '另有 4,000.00 未使用即撤出',
-    '1 笔共济申请待本省落实', '前未落实则失效', '待共济人接受', '已追回 100.00');
+  allSay([await read('former', `person/${FORMER}`)], '所查编号为曾用编号', `曾用参保人编号\n\n${FORMER}`, '累计设置 5,000.00，已支付 200.00，已退回共济人 4,000.00，仍冻结 100.00',
+    '1 笔共济申请待本省落实', '前未落实则失效', '待共济人接受', '本人实付 200.00');
   assert.match(gongji('query', 'relations', DAUGHTER), /已退回 +申请失效时间 +待落实的共济申请[^]* 4000\.00/);
 });
 

@@ -5,7 +5,7 @@ export const HIDDEN_PATHS = {
   'They serve programs that send transactions or follow the log.': '/v1/request-id /v1/receipts/{request_id} /v1/watch /v1/feed /v1/events',
   'A proof is saved as a file, and checked from that file.': '/v1/proofs/{index}/{place} /v1/head',
   'The page of a person has these records from its lists.':
-    '/v1/persons/{person}/balances /v1/applications/{application} /v1/areas/{area}/bookings/{reference}',
+    '/v1/persons/{person}/balances /v1/persons/{person}/payments /v1/applications/{application} /v1/areas/{area}/bookings/{reference}',
   'Only the policy of the pilot has offers. A relation says how many wait.': '/v1/offers/{offer}',
   'They are settings of the scheme, for `gongji query`. The pages show their effect as reasons.': `/v1/institutions/{institution}
     /v1/provinces/{province}/institutions
@@ -14,14 +14,14 @@ export const HIDDEN_PATHS = {
     /v1/areas/{area}/days/{day} /v1/months/{month}/movements /v1/statistics/{until} /v1/areas/{area}/accounts
     /v1/provinces/{province}/accounts /v1/provinces/{province}/book-accounts`,
   'They serve gateways, loads and operators.': '/v1/person-keys /v1/restore',
-  'Supervisors read it at the desk.': '/v1/months/{month}/aid',
+  'Supervisors read it at the desk.': '/v1/months/{month}/aid /v1/months/{month}/lowered-bills',
   'Auditors ask for senders with `gongji query decisions`.': '/v1/decisions /v1/decisions/{decision}',
 };
 
 export const HIDDEN_FIELDS = {
   'A page names one log index and the time of the node, and not those of each answer.': `ReplyHeader.node,ledger_time,restored_at,lost_after
     GetPersonResponse.header GetRelationResponse.header GetRefundResponse.header GetCaseResponse.header GetPolicyResponse.header
-    GetFundResponse.header GetPeriodResponse.header ListPaymentsResponse.header ListRelationsResponse.header
+    GetFundResponse.header GetPeriodResponse.header ListBillsResponse.header ListRelationsResponse.header
     ListGrantsResponse.header ListApplicationsResponse.header ListBookingsResponse.header ListPositionsResponse.header
     ListClearingResponse.header ListObligationsResponse.header`,
   'The page has asked by it, or is about it.': `Spendable.person Booking.person Case.case,person Fund.province,month
@@ -33,7 +33,8 @@ export const HIDDEN_FIELDS = {
   'The sources, their frozen sums and their rows say the same.': 'Person.donors,holds Account.offers Relation.sequence Grant.relation,state',
   'The list of what was added to quotas has these times.': 'Account.raised_on,raises Relation.raised_at',
   'The desk names a clerk with it.': 'Grant.decision',
-  'The page lists retained money by the day on which it is free.': 'RetainedMoney.relation',
+  'Retained money is a part of other sums, so the page names only the day on which it is free.': 'RetainedMoney.relation,amount',
+  "The relation's own record, and its money, say the same.": 'RelationMoney.unused Relation.returned BillPayer.relation',
   'The pages name the area into which an office was merged. `gongji query person` has the office.': 'Person.office Account.office',
   'With them, `gongji reenter` decides whether a restore has lost a bill.': 'FindPaymentResponse.lost_after,may_be_lost',
   'With it, `gongji load conflicts` tells an outdated row.': 'Person.moved_at',
@@ -42,6 +43,7 @@ export const HIDDEN_FIELDS = {
     'Payment.premium,own_skipped,reason_text,reinstated RefundRecord.partial RefundPart.quota',
   'They serve the programs of institutions. The payment shows them only as recorded.': 'Payment.request_id,booked_as',
   'They are shown once the hold has become a payment.': 'Hold.own_first,skipped,own_skipped,reason_text HeldLeg.relation,donor',
+  "A payment names its donors by their kinship. The list of a donor's bills has her part.": 'Leg.donor',
   'A hospital may not learn which relative it was.': 'Skipped.relation',
   'It is the text for the app. A page has its own word for the reason.': 'Application.reason_text',
   'A page takes the explanation in its own language, and no advice.': 'ReasonText.en,hint_zh,hint_en',
@@ -79,6 +81,7 @@ export const COPIED = {
 /** @type {{[enumeration: string]: {group: string, except?: string[]}}} The groups of texts that have the words for values. */
 export const WORDS = {
   ApplicationState: { group: 'application' },
+  BillState: { group: 'bills' },
   BookingKind: { group: 'booking' },
   CaseState: { group: 'transfer' },
   CreditKindAnswer: { group: 'booking' },
@@ -92,6 +95,7 @@ export const WORDS = {
   KinshipAnswer: { group: 'kin' },
   ObstacleKind: { group: 'obstacle', except: ['OBSTACLE_KIND_RULE'] },
   PaymentStateAnswer: { group: 'daily' },
+  PremiumAnswer: { group: 'bills' },
   RelationState: { group: 'relation', except: ['RELATION_STATE_ACTIVE'] },
   ReleaseCause: { group: 'cause' },
   SuspensionReasonAnswer: { group: 'suspension' },

@@ -12,7 +12,7 @@ import { readFile } from 'node:fs/promises';
 import { extname } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { fund, header, months } from './clearing.mjs';
-import { hold, payments, persona, refund, relations } from './family.mjs';
+import { hold, moneyOf, payments, persona, refund, relations } from './family.mjs';
 import { rare } from './rare.mjs';
 import { activity, now, status } from './world.mjs';
 
@@ -61,7 +61,7 @@ function answer(scene, [kind, ...rest], query) {
     case 'persons':
       return persona(rest, query);
     case 'relations':
-      return one('relation', relations[id]);
+      return relations[id] && { ...one('relation', relations[id]), money: moneyOf(relations[id]) };
     case 'payments':
       return one(
         'payment',

@@ -89,11 +89,11 @@ scene('the latest payments and their people are a click away', 'payment', {}, as
   }
   await visit('payment/486.21');
   await page.getByText('未找到 486.21').waitFor();
-  assert.match(await text('.answer p'), /^已检索全部结算的个人负担金额。另已检索最近 5 笔结算的其他金额。$/);
+  assert.match(await text('.answer p'), /^已检索全部结算的个人负担金额。另已检索最近 5 笔结算的其他金额。金额有过调整的单据，[^。]*。$/);
   await visit('person');
   await page.locator('tbody tr').click();
   await page.getByText('当前可用 2,052.40 元').waitFor();
-  assert.match(await text('.list'), /486\.20[^]*已退 60\.00/);
+  assert.match(await text('.list'), /426\.20\s+本人账户 86\.20\s+340\.00\s+–\s+已结算/);
 });
 
 scene("a donor's page says what stops her quota where her relative lives", `person/${KEPT}`, {}, async ({ text }) => {

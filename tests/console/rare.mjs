@@ -1,6 +1,6 @@
 // Made-up records with what seldom happens, in the shapes of the API. family.mjs has the usual ones.
 import { header } from './clearing.mjs';
-import { account, payment, person, relation } from './family.mjs';
+import { account, billRow, moneyOf, payment, person, relation } from './family.mjs';
 
 /** @typedef {{[field: string]: any}} Message A message of the API. */
 
@@ -50,13 +50,16 @@ const inCash = payment('47500002-0', AT, 'USE_PHARMACY', '0.00', '0.00', '30.00'
   obstacles: [{ ...rule(''), kind: 'OBSTACLE_KIND_ENDED', relation: '47400005-0', release_cause: 'RELEASE_CAUSE_DONOR', finished_at: AT }] });
 
 const revised = payment(REVISED, AT, 'USE_INSTITUTION', '0.00', '500.00', '300.00', { beneficiary: KEPT, revised: true, bill: 'F',
-  obstacles: [{ ...rule('REASON_QUOTA_USED_UP'), relation: '47400002-0' }], refunds: [{ ...recovery, own: undefined }] });
-const bill = { revision: 1, asked: '800.00', aid: '500.00', unaided: '300.00', recovered: '80.00', payments: [revised],
+  obstacles: [{ ...rule('REASON_QUOTA_USED_UP'), relation: '47400002-0' }], refunds: [{ ...recovery, own: undefined, withdrawal: 'SS-2026-3' }] });
+const bill = { revision: 1, asked: '800.00', aid: '500.00', unaided: '300.00', recovered: '80.00', debt: '80.00', payments: [revised],
+  obstacles: revised.obstacles,
   changes: [{ decision: REVISED, at: AT, paying: '500.00' }, { decision: recovery.refund, at: AT, paying: '420.00' }] };
 
 /** @type {Message} The lists of KEPT. */
 const lists = {
-  payments: [recovered, inCash, revised],
+  bills: [billRow(recovered, { recovered: '80.00', state: 'BILL_STATE_RECOVERED' }), billRow(inCash),
+    billRow(revised, { revision: 1, recovered: '80.00', debt: '80.00', state: 'BILL_STATE_RECOVERED' }),
+    billRow(inCash, { institution: '', premium: 'PREMIUM_RESIDENT', premium_year: 2027, obstacles: [] })],
   grants: [{ relation: '47400001-0', beneficiary: SUSPENDED, kinship: 'KINSHIP_PARENT', amount: '5000.00', at: AT, agency: SUZHOU }],
   applications: [{ application: '47400009-0', relation: '47400001-0', amount: '200.00', made_at: AT, lapses_at: '2026-11-12T02:30:00Z',
     state: 'APPLICATION_STATE_OPEN', reason: 'DECLINE_REASON_UNSPECIFIED', agency: null }],
@@ -86,6 +89,8 @@ function ofPerson(owner, list, query) {
 /** @type {{[path: string]: Message}} */
 const records = {
   policy: { policy: { last_bill_days: 20 } },
+  ...Object.fromEntries(relations.map(one => [`relations/${one.relation}`, { relation: one,
+    money: { ...moneyOf(one), ...one.finished_at && { unused: '0.00', frozen: '500.00', frozen_until: '2026-12-31T16:00:00Z' } } }])),
   [`payments/${RECOVERED}`]: { payment: recovered },
   [`payments/${REVISED}`]: { payment: revised },
   [`bills/${revised.institution}/F`]: { bill },

@@ -210,7 +210,7 @@ test("the daughter's page says where her money went, and the trail who has looke
   as('agency/320500', async ({ page, visit, text, title }) => {
     await visit(`person/${DAUGHTER}`);
     assert.equal(await title(), '4,418.50 yuan can be spent now');
-    assert.match(await text('.records'), /Paid for relatives[^]*31\.50[^]*650\.00\s+250\.00 refunded[^]*−150\.00[^]*\+5,000\.00/);
+    assert.match(await text('.records'), /Paid for relatives[^]*31\.50[^]*400\.00\s+–\s+Settled[^]*−150\.00[^]*\+5,000\.00/);
     assert.match(gongji(['trail', path('data')]), new RegExp(`^(?=.*"agency/320500, certificate \\w+").*look at person ${DAUGHTER}`, 'm'));
     await visit(`payment/${aided}`);
     assert.equal(await title(), '650.00 yuan were paid for a relative');

@@ -29,6 +29,7 @@ node --test demo.test.mjs
 node --test story.test.mjs
 node --test desk/counter.test.mjs
 node --test desk/slips.test.mjs
+node --test desk/bills.test.mjs
 node --test desk/month.test.mjs
 node --test desk/recoveries.test.mjs
 node --test desk/supervision.test.mjs

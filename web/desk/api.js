@@ -18,8 +18,8 @@ import { get, request } from '../server.js';
 /** @typedef {{login: string, name?: string}} Clerk */
 /** @typedef {{transaction: Api.Transaction, forecast?: Api.Result, result?: Api.Result}} Step */
 /**
- * A relation or a payment, as it was when an item was forecast.
- * @typedef {Pick<Api.Relation, 'donor'|'beneficiary'|'kinship'|'unused'> & Pick<Api.Payment, 'institution'|'at'> & {waiting?: string, unused_if_funded?: string}} Particulars
+ * A relation, a payment or a recovery, as it was when an item was forecast.
+ * @typedef {Pick<Api.Relation, 'donor'|'beneficiary'|'kinship'|'unused'> & Pick<Api.Payment, 'institution'|'at'> & Pick<Api.RefundRecord, 'payment'|'amount'|'file'> & {waiting?: string, unused_if_funded?: string}} Particulars
  */
 /** @typedef {'send'|'approve'|'reject'|'withdraw'} Action */
 /**
@@ -42,7 +42,7 @@ import { get, request } from '../server.js';
  * @property {{before: Version, after: Version, later: Version[]}} [replacement] What it does to a setting.
  * @property {Record<string, string>} same_references The earlier item that has each of these references, too.
  * @property {{kind: string, person?: string, sum?: string, threshold?: string}} [concern] Why a gift needs a second person.
- * @property {Record<string, Particulars>} [particulars] By the ids of the relations and payments that it names.
+ * @property {Record<string, Particulars>} [particulars] By the ids of the records that it names.
  * @property {Api.Application} [application] Its application for quota, once that has its answer.
  * @property {string} [recovered] The sum of its recoveries.
  * @property {Action[]} may

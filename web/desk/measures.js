@@ -1,12 +1,14 @@
-// The forms against abuse and mistakes: suspend a party, lift that, and recover a payment or a premium.
+// The forms against abuse and mistakes: suspend a party, lift that, recover a payment or a premium, and withdraw that.
+import { isRecovery } from '../bill.js';
 import { h } from '../dom.js';
 import { paymentPage } from '../payment.js';
 import { isInstitution } from '../target.js';
 import { plain } from '../typed.js';
-import { t } from '../words.js';
+import { money, t } from '../words.js';
 import { me, worksAs } from './api.js';
 import { cardField } from './card.js';
-import { amountField, choiceField, fileField, noteField, textField } from './fields.js';
+import { amountField, choiceField, fileField, Mistake, noteField, textField } from './fields.js';
+import { reasonOf } from './refusals.js';
 import { chosenIn, isOurs } from './tasks.js';
 
 /** @typedef {(subject?: string) => import('./tasks.js').Work | Promise<import('./tasks.js').Work>} Measure */
@@ -42,18 +44,33 @@ function recover(id) {
   };
 }
 
+/** @type {Measure} */
+const withdraw = id => ({
+  intro: t('measure.withdraw.intro'),
+  fields: [textField({ name: 'recovery', label: t('measure.recovery'), hint: t('measure.recovery.hint'), value: id, parse: plain,
+    attributes: { class: 'short' } }), fileField(), noteField()],
+  transactions: ({ recovery, file }) => [{ withdraw_recovery: { recovery, file } }],
+  fieldOf: { RECOVERY_UNKNOWN: 'recovery' },
+  refused: forecast => reasonOf(forecast) === 'STATUS_UNCHANGED' ? new Mistake('recovery', t('measure.withdrawn')) : undefined,
+});
+
 /** @type {Record<string, Measure>} */
-export const measures = { suspend: aboutParty('suspend'), lift_suspension: aboutParty('lift_suspension'), recover };
+export const measures = { suspend: aboutParty('suspend'), lift_suspension: aboutParty('lift_suspension'), recover, withdraw_recovery: withdraw };
 
 /** @param {string} verb The nation is paid nothing, so it recovers nothing. */
-export const mayTake = verb => worksAs('counter', 'finance', 'approver') && (verb !== 'recover' || me.office !== 'national');
+export const mayTake = verb => worksAs('counter', 'finance', 'approver') && (!verb.includes('recover') || me.office !== 'national');
 
 /** @type {(verb: string, subject: string, label?: string) => Element|false} Leads to a form that is filled in. */
 export const measureLink = (verb, subject, label) =>
   mayTake(verb) && h('a.link', { href: `#/other/${verb}/${subject}` }, label || t(`verb.${verb}`));
 
-/** @type {import('../frame.js').Page} The console's page of a payment, which the office that was paid can recover. */
-export async function deskPaymentPage(address) {
-  return paymentPage(/** @type {any} */ (address), null, (/** @type {Api.Payment} */ { payment, area, own, legs }) =>
-    isOurs(area) && [own, ...legs].some(part => part && part.amount !== part.refunded) && h('p', measureLink('recover', payment)));
+/** @type {(last: Api.Payment, all: Api.Payment[]) => *} A recovery may belong to an earlier payment of the bill. */
+function actionsOf({ payment, area, own, legs }, all) {
+  const standing = all.flatMap(({ refunds }) => refunds).filter(refund => isRecovery(refund) && !refund.withdrawal);
+  const links = [[own, ...legs].some(part => part && part.amount !== part.refunded) && measureLink('recover', payment),
+    ...standing.map(({ refund, amount, file }) => measureLink('withdraw_recovery', refund, t('measure.withdraw', { amount: money(amount), file })))];
+  return isOurs(area) && links.map(link => link && h('p', link));
 }
+
+/** @type {import('../frame.js').Page} The console's page of a payment, with what the office that was paid can do about it. */
+export const deskPaymentPage = address => paymentPage(/** @type {any} */ (address), null, actionsOf);

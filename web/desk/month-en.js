@@ -83,6 +83,8 @@ export const en = {
     title: 'Last task: pay the institutions', counting: 'Adding up what is due…', due: 'Pay {amount} yuan to hospitals and pharmacies',
     both: 'Pay {amount} yuan to hospitals and pharmacies, and collect {debts} yuan from others',
     one: 'Of that, {amount} yuan to {institution}: ', recovered: '{amount} yuan were recovered since, and a later month deducts them',
+    withdrawn: 'recoveries of {amount} yuan were withdrawn since, and a later month pays them',
+    debt: "The sum includes the area's debt for withdrawn recoveries, which has a column of its own. No claim has that debt, so the area must pay it.",
     suspended: 'it is suspended, case {file}', older: 'Earlier months',
     more: 'The last sheet of the statement has each amount. The desk does not record who was paid. ' +
       'Do not pay aid again that the insurance platform has paid with their claims.',

@@ -17,7 +17,8 @@ const LISTED = 3;
 /** @param {Warning} warning An institution that should not simply be paid. */
 function warningOf({ institution, due, recovered_since: recovered, suspension }) {
   const causes = [
-    fen(recovered) !== 0 && t('payees.recovered', { amount: money(recovered) }),
+    fen(recovered) > 0 && t('payees.recovered', { amount: money(recovered) }),
+    fen(recovered) < 0 && t('payees.withdrawn', { amount: money(recovered.slice(1)) }),
     suspension && t('payees.suspended', { file: suspension }),
   ];
   return h(
@@ -59,5 +60,8 @@ export function payeesTask(closed, shown) {
     },
     t('payees.older'),
   );
-  return h('div.payees', section(t('payees.title'), more, months, h('p.muted', t('payees.more'))));
+  return h(
+    'div.payees',
+    section(t('payees.title'), more, months, h('p.muted', t('payees.more'), t('reader.gap'), t('payees.debt'))),
+  );
 }

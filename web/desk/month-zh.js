@@ -69,6 +69,8 @@ export const zh = {
     title: '最后一步：拨付', counting: '正在汇总应拨付金额…', due: '向定点医药机构拨付 {amount} 元',
     both: '向定点医药机构拨付 {amount} 元，并向其他机构扣回 {debts} 元',
     one: '其中 {institution} 应拨付 {amount} 元：', recovered: '此后已追回 {amount} 元，将在以后月份扣回',
+    withdrawn: '此后已撤回追回 {amount} 元，将在以后月份补付',
+    debt: '应拨付金额含撤回追回的补付款（见“其中：撤回追回”列）。该款不在月度申报中，须由统筹区另行支付。',
     suspended: '该机构已暂停联网结算，案号 {file}', older: '更早的月份',
     more: '各机构的金额见对账单的“拨付”表。经办台不记录是否已拨付；医保平台已随月度申报支付的，不要重复拨付。',
   },

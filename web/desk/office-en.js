@@ -5,10 +5,20 @@ export const en = {
   },
   verb: {
     suspend: 'Suspend', lift_suspension: 'Lift a suspension', recover: 'Recover a payment or a premium',
+    withdraw_recovery: 'Withdraw a recovery',
   },
   will: {
     suspend: 'The party can make no new payments. Refunds and recoveries stay possible.', lift: 'The party can make payments again.',
     recover: '{amount} yuan go back to those who have paid them. If the donor has never given the quota, take it back or end the relation, too.',
+    twice: 'Tell the institution not to lower or refund the bill for this. A recovery is deducted from whatever the bill states, so an institution that also corrects the bill loses the sum twice.',
+    retake: '{amount} yuan are taken again from those who had paid them, and go to the payee.',
+    owe: 'The money cannot be taken again, so those who had paid it keep it. The area owes the institution {amount} yuan in all for this bill, on the sheet of payees for the month of the withdrawal.',
+    'owe.nothing': 'The institution has lowered or cancelled the bill. So no money is taken, and the area owes nothing.',
+  },
+  lowered: {
+    '': 'Bills lowered or cancelled after a recovery', none: 'No bill that was recovered in this month has been lowered or cancelled since.',
+    more: 'These bills were recovered in this month, and their institutions have lowered or cancelled them since. Check whether a later bill is for the same treatment.',
+    who: 'Institution and patient', bill: 'The bill now', later: "The patient's later bills there",
   },
   records: {
     more: "The work of your office at this desk. A search by an item's id, a bank's reference or a case number covers all days.",
@@ -123,6 +133,10 @@ export const en = {
     reason: 'Reason', FALSE_SETTLEMENT: 'False settlement', IMPERSONATION: 'Impersonation', OTHER: 'Other',
     'suspend.intro': "The party's own office prepares this, and its province approves it. Refer any other party to its province or to the national agency.",
     'recover.intro': 'The office of the area that was paid does this. If a premium was too high, recover the excess.',
+    withdraw: 'Withdraw the recovery of {amount} (case {file})',
+    'withdraw.intro': 'The office of the area that was paid does this, as after an appeal. A withdrawal cannot be undone.',
+    recovery: 'Recovery', 'recovery.hint': "Its id is on the payment's page, under “What happened”.", 'recovery.file': 'Case of the recovery',
+    withdrawn: 'This recovery was already withdrawn or reversed.',
     amount: 'Amount to recover (yuan)', recovered: 'Recovered', cash: 'Of that in cash', payment: 'Open the payment',
     day: 'Day', payments: 'Payments', institutions: '{count}, of which the largest are {first}', patients: '{count} {count:patient|patients}',
     days: '{first} to {last}', left: 'Left out', several: '{first} and others, {count} in all',

@@ -4,12 +4,21 @@ export const zh = {
     office: '业务台账', risks: '风险线索', other: '其他业务', settings: '参数',
   },
   verb: {
-    suspend: '暂停联网结算', lift_suspension: '解除暂停', recover: '追回付款或更正保费',
+    suspend: '暂停联网结算', lift_suspension: '解除暂停', recover: '追回付款或更正保费', withdraw_recovery: '撤回追回',
   },
   will: {
     suspend: '暂停后，该参保人或机构不能发生新的共济支付。退费和追回不受影响。',
     lift: '恢复该参保人或机构的联网结算。',
     recover: '追回 {amount} 元，退回原付款人。额度如属冒办，还须收回额度或解除共济关系。',
+    twice: '请告知机构不要再为此调减单据或退费。追回款从单据的金额中扣除，机构如再更正单据，同一笔款项会被扣两次。',
+    retake: '从原付款人的账户重新扣取 {amount} 元，付给原收款方。',
+    owe: '款项已无法重新扣取，仍归原付款人。统筹区就该单据共应向机构补付 {amount} 元，列入办理当月的拨付表。',
+    'owe.nothing': '机构已调减或撤销该单据，因此不再扣款，统筹区也无须补付。',
+  },
+  lowered: {
+    '': '追回后调减或撤销的单据', none: '该月追回的单据，此后均未被机构调减或撤销。',
+    more: '以下单据在该月被追回，此后又被机构调减或撤销。请核查此后的单据是否就同一次就医重新结算。',
+    who: '机构和参保人', bill: '单据现状', later: '该参保人此后在该机构的单据',
   },
   records: {
     more: '本单位经办台的业务记录。按业务单号、银行流水号或案号查找时，不限日期。',
@@ -124,6 +133,9 @@ export const zh = {
     reason: '暂停原因', FALSE_SETTLEMENT: '虚假结算', IMPERSONATION: '冒名就医', OTHER: '其他',
     'suspend.intro': '由参保地或机构所在地经办，省级复核。外省的对象，请移交该省或国家经办机构。',
     'recover.intro': '由收款地经办机构办理。保费金额录入过多的，追回多缴的部分即可。',
+    withdraw: '撤回追回 {amount} 元（案号 {file}）', 'withdraw.intro': '由收款地经办机构办理，例如机构申诉成立时。撤回后不能恢复。',
+    recovery: '追回编号', 'recovery.hint': '见结算页面“办理过程”中的该笔追回。', 'recovery.file': '原追回案号',
+    withdrawn: '该笔追回已经撤回或撤销。',
     amount: '追回金额（元）', recovered: '追回金额', cash: '其中退现金', payment: '查看该笔结算',
     day: '结算日期', payments: '涉及结算', institutions: '{first} 等 {count} 家', patients: '{count} 名参保人',
     days: '{first} 至 {last}', left: '本次未追回', several: '{first} 等 {count} 笔', 'amount.hint': '留空则追回账户和额度仍在支付的全部金额。',

@@ -9,6 +9,9 @@ import { eventsOf, particularsOf, refusalOf } from './steps.js';
 /** The institutions, and the payments that are left out, that the summary names. The table has all. */
 const NAMED = 3;
 
+/** A recovery is deducted from whatever the bill states. */
+export const twiceWarning = () => h('b', t('will.twice'));
+
 /** @type {(names: string[], key: string) => string} */
 function some(names, key) {
   const first = names.slice(0, NAMED).join(t('list.comma'));
@@ -68,6 +71,7 @@ export function explainRecoveries(item) {
   const taken = all.filter(({ isLeftOut }) => !isLeftOut);
   const left = all.filter(({ isLeftOut }) => isLeftOut);
   const total = taken.some(({ amount }) => amount) && item.recovered;
+  const hasBills = taken.some(({ institution }) => institution);
   const heads = ['payment.payment', 'measure.day', 'fact.person', 'column.institution', 'measure.recovered'];
   const head = h(
     'tr',
@@ -75,7 +79,8 @@ export function explainRecoveries(item) {
   );
   const rows = [...left, ...taken].map(recovery => rowOf(recovery, item.masks));
   return {
-    will: [!!total && t('will.recover', { amount: money(total) })],
+    will: [!!total && t('will.recover', { amount: money(total) }), hasBills && twiceWarning()],
+    notes: [hasBills && t('will.twice')],
     facts: [
       fileRow(item.steps[0].transaction.recover),
       [t('column.institution'), some(institutionsOf(taken), 'measure.institutions')],

@@ -1,6 +1,6 @@
 // One row of the risk report: its payments with the declared kinship, what was done about it, and one item that recovers them.
 import { h } from '../dom.js';
-import { link } from '../history.js';
+import { link } from '../paged.js';
 import { answer, section } from '../parts.js';
 import { find, request } from '../server.js';
 import { isInstitution } from '../target.js';

@@ -3,6 +3,7 @@ import { h } from '../dom.js';
 import { answer, section } from '../parts.js';
 import { now, request } from '../server.js';
 import { count, fen, money, monthAt, monthsUntil, t } from '../words.js';
+import { loweredBills } from './lowered.js';
 import { monthWords } from './month-calendar.js';
 import { casePage, partyName, REPORT_MS } from './risk-case.js';
 
@@ -51,5 +52,6 @@ export async function risksPage([given, ranking, ...name]) {
   const months = monthsUntil(monthAt(now()), 6).map(one => h(one === month ? 'a.button.primary' : 'a.button', { href: `#/risks/${one}` }, one));
   return h('div.listing', answer(t('risk.title', { month: monthWords(month), amount: money(amount), previous: money(previous) }), t('risk.more')),
     h('div.tasks', h('p.buttons', months), fen(amount) > 0 && chart(month, days)),
-    fen(amount) > 0 && h('div.cards', Object.keys(RANKINGS).map(one => rankingOf(month, one, rankings[one]))));
+    fen(amount) > 0 && h('div.cards', Object.keys(RANKINGS).map(one => rankingOf(month, one, rankings[one]))),
+    await loweredBills(month));
 }

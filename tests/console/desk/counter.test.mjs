@@ -231,10 +231,24 @@ test("a premium is paid by its tariff, from a relative's quota and in cash", asy
   await serve(zhengzhou, CARDS.grandmother);
   await begin(zhengzhou, '缴纳保费');
   await zhengzhou.choose(`${YEAR} 年居民医保费`, `${YEAR} 年居民医保费`);
+  const amount = zhengzhou.page.locator('.panel [name=amount]');
+  await amount.fill('400.01');
+  assert.match(await zhengzhou.check(), /400\.00 元/);
+  assert.ok(await errorAtFocus(zhengzhou), 'an amount above the tariff is refused at its field');
+  await amount.fill('300');
+  assert.match(await zhengzhou.check(), /收取现金 50\.00 元/);
+  await amount.fill('');
   await zhengzhou.check();
   await zhengzhou.inspectBoth('premium', recheck(zhengzhou));
   await finish(zhengzhou, /收取现金 150\.00 元[^]*400\.00 元[^]*孙子女共济支付 \S+\s+250\.00 元/, '应收现金 150.00 元');
   await zhengzhou.inspectBoth('slip-premium');
+});
+
+test('without a tariff, the counter says so instead of offering a premium', async () => {
+  await serve(suzhou, CARDS.mother);
+  await suzhou.press('缴纳保费');
+  assert.match(await suzhou.text('.work [role=alert]'), /缴费标准/);
+  assert.equal(await suzhou.page.locator('.panel').count(), 0);
 });
 
 /** @param {string} amount Fills in a quota of the son, up to the button that confirms it. */

@@ -80,7 +80,7 @@ test('Back, a reload and another language keep the ticks and the case number', a
     );
   }
   await page.getByRole('button', { name: '下一步' }).click();
-  assert.match(await maker.answer(), /追回 5,586\.00/);
+  assert.match(await maker.answer(), /追回 5,586\.00[^]*扣两次/);
   await page.getByRole('button', { name: '提交复核' }).click();
   await maker.sees('待复核');
   item = new URL(page.url()).hash.slice(2);
