@@ -473,3 +473,26 @@ fn persons_print_masked() {
     assert!(!found.to_string().contains("4431"), "a person's id in clear:\n{found}"); // "D1"
     assert!(!found.to_string().contains("[68, 49"), "a person's id in clear:\n{found}");
 }
+
+#[test]
+fn a_debt_must_match_its_bill_and_its_changes() {
+    let mut stage = CONSISTENT.clone();
+    let commands = [
+        "activate-rules level=10",
+        "recover as=X payment=P amount=100",
+        "wait 8d",
+        "withdraw-recovery recovery=X",
+    ];
+    stage.run(&commands).expect("commands");
+    let payment = stage.state.payments.find(PaymentId(stage.named["P"])).expect("a payment");
+    let debt = *stage.state.debts.get(payment).expect("a debt");
+    let position = *stage.state.debt_changes.iter().next().expect("a change").0;
+
+    let mut unbooked = stage.state.clone();
+    unbooked.debt_changes.remove(position);
+    stage.state.debts.set(payment, ledger::state::DebtRecord { waived: debt.owed, ..debt });
+    for damaged in [unbooked, stage.state] {
+        let found = audit(&damaged);
+        assert!(found.findings.iter().any(|finding| finding.invariant == OnePair), "{found}");
+    }
+}

@@ -1,6 +1,7 @@
 //! Checks that a bill is paid once, and that rules find it by its key.
 
 use super::{Auditor, Invariant};
+use crate::money::{Fen, Sum};
 use crate::rules::invoice::claims;
 use crate::state::Payee;
 use core::ops::Range;
@@ -36,6 +37,27 @@ impl Auditor<'_, '_> {
                 "a bill is not found by its number",
             );
         }
+    }
+
+    /// Checks invariant 9 for the debts of withdrawn recoveries. Their changes, which the statements show, add up to them.
+    pub(super) fn check_debts(&mut self) {
+        let state = self.state;
+        let mut owed = Sum::ZERO;
+        for (payment, debt) in state.debts.iter() {
+            let holds = *payment < state.payments.next_number()
+                && debt.owed == if state.is_taken_back(*payment) { Fen::ZERO } else { debt.claim() };
+            self.audit.check(Invariant::OnePair, &debt.file, holds, "a debt does not match its bill");
+            owed = owed.plus(debt.owed);
+        }
+        let changes = state.debt_changes.iter().map(|(_, change)| change);
+        let (from, to) = changes
+            .fold((owed, Sum::ZERO), |(from, to), change| (from.plus(change.from), to.plus(change.to)));
+        self.audit.expect(
+            Invariant::OnePair,
+            &"debts",
+            from == to,
+            "the debts are not the sum of their changes",
+        );
     }
 
     /// Checks invariant 9 for a range of references and bills.

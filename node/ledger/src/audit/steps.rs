@@ -50,6 +50,7 @@ pub fn audit_in_steps(source: &mut dyn StateSource, worksheet: &mut dyn Workshee
     )?;
     steps.scan_table(|state| state.invoices.len(), |auditor, range| auditor.check_bills(range))?;
     steps.scan_table(|state| state.revisions.len(), |auditor, range| auditor.check_revisions(range))?;
+    steps.run_step(0, |auditor| auditor.check_debts())?;
     steps.scan_table(|state| state.grants.len(), |auditor, range| auditor.check_grants(range))?;
     steps.scan_table(
         |state| state.bookings.len(),

@@ -6,7 +6,6 @@ use crate::decision::Refusal;
 use crate::money::Fen;
 use crate::state::{Payee, PaymentNo, PersonNo, RefundNo, RefundRecord, RelationNo, RevisionRecord, State};
 use alloc::vec::Vec;
-use core::iter::successors;
 
 /// The most payments of a patient that are examined for one row.
 const MAX_PAYMENTS_EXAMINED: usize = 1_000;
@@ -45,21 +44,31 @@ pub struct Part {
     pub recovered: Fen,
 }
 
-/// The last payment of the bill that a payment belongs to. A number that was used again for another patient is another bill.
+/// The last payment of the bill that a payment belongs to. A number that was used again for another patient is another bill,
+/// and so is a premium from the app that stands beside an insurer's bill of the same number.
 pub fn last_payment(state: &State, payment: PaymentNo) -> PaymentNo {
     let patient = |payment: PaymentNo| state.owner(state.payments[payment].beneficiary);
-    state.last_of_same_bill(payment).filter(|last| patient(*last) == patient(payment)).unwrap_or(payment)
+    let is_refunded = state.payments[payment].unrefunded().is_zero();
+    state
+        .last_of_same_bill(payment)
+        .filter(|last| is_refunded && patient(*last) == patient(payment))
+        .unwrap_or(payment)
 }
 
-/// True if no later payment of the same bill has money of this donor.
+/// True for one of a bill's payments that have money of this donor: the bill's last payment, or else the newest of them.
 pub fn is_last_of_donor(state: &State, payment: PaymentNo, donor: PersonNo) -> bool {
     let has_donor = |other: PaymentNo| {
         state.payments[other].legs.iter().any(|leg| state.owner(state.relations[leg.relation].donor) == donor)
     };
     let last = last_payment(state, payment);
-    let later =
-        successors(Some(last), |later| state.payments[*later].previous).take_while(|later| *later > payment);
-    !later.take(MAX_PAYMENTS_EXAMINED).any(|later| last_payment(state, later) == last && has_donor(later))
+    if has_donor(last) {
+        return last == payment;
+    }
+    let patient = state.owner(state.payments[payment].beneficiary);
+    let mut later = history::payments(state, patient, None)
+        .take(MAX_PAYMENTS_EXAMINED)
+        .take_while(|later| *later > payment);
+    !later.any(|later| last_payment(state, later) == last && has_donor(later))
 }
 
 /// The bill whose last payment this is.
@@ -73,7 +82,7 @@ pub fn row(state: &State, payment: PaymentNo) -> Row {
         None => {
             let share = recoveries(state, payment)
                 .try_fold(record.unrefunded(), |sum, refund| sum.checked_add(refund.amount));
-            let of_debt = state.debts.get(payment).map_or(Fen::ZERO, |debt| debt.refunded);
+            let of_debt = state.debts.get(payment).map_or(Fen::ZERO, |debt| debt.waived);
             share.expect("no more than the personal share").saturating_sub(of_debt)
         }
     };

@@ -6,6 +6,9 @@ use crate::rules::delayed_return::end_of_next_month;
 use crate::stamp::Stamp;
 use crate::state::{PersonNo, RecordNo, RelationNo, State};
 
+/// The most ended relations of a donor that are examined for a late return.
+const MAX_ENDS_EXAMINED: usize = 256;
+
 /// The money of a relation. `granted` is the sum of the other amounts (rule `quota-money`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Money {
@@ -67,6 +70,11 @@ fn still_frozen(state: &State, relation: RelationNo) -> impl Iterator<Item = (Fe
         let returns = end_of_next_month(end.at.month());
         // This is the sum for all relations of the donor that ended in that month.
         let waiting = *state.returns.get((returns, donor))?;
+        // A move returns all of it early, so what waits belongs to those that ended last.
+        let ended = history::ended_as_donor(state, donor, None, MAX_ENDS_EXAMINED);
+        let ends = ended.into_iter().filter_map(|other| state.relations[other].end.as_deref());
+        let later = ends.filter(|other| other.position > end.position && other.at.month() == end.at.month());
+        let waiting = later.filter_map(|other| other.delayed).fold(waiting, Fen::saturating_sub);
         Some((end.delayed.unwrap_or(waiting).min(waiting), returns))
     });
     retentions

@@ -5,8 +5,9 @@
 use super::Call;
 use crate::command::Caller;
 use crate::decision::Event;
+use crate::id::FileNumber;
 use crate::money::Fen;
-use crate::state::{DebtChange, PaymentNo, State};
+use crate::state::{DebtChange, DebtRecord, PaymentNo, RefundNo, State};
 
 /// Updates the debt for the bill that a transaction was about.
 pub(crate) fn follow(state: &mut State, caller: &Caller, call: &Call, events: &[Event]) {
@@ -14,9 +15,7 @@ pub(crate) fn follow(state: &mut State, caller: &Caller, call: &Call, events: &[
         return;
     }
     let named = events.iter().find_map(|event| match *event {
-        Event::Refunded { payment, .. }
-        | Event::RefundUndone { payment, .. }
-        | Event::PaymentReversed { payment, .. } => Some(payment),
+        Event::Refunded { payment, .. } | Event::RefundUndone { payment, .. } => Some(payment),
         _ => None,
     });
     let payment = match call {
@@ -34,7 +33,8 @@ pub(crate) fn follow(state: &mut State, caller: &Caller, call: &Call, events: &[
 /// Sets the debt for a payment's bill, notes a change for the month's statement, and returns the debt.
 pub(super) fn update(state: &mut State, payment: PaymentNo) -> Fen {
     let Some(mut debt) = state.debts.get(payment).copied() else { return Fen::ZERO };
-    let (from, to) = (debt.owed, owed(state, payment));
+    let from = debt.owed;
+    let to = if state.is_taken_back(payment) { Fen::ZERO } else { debt.claim() };
     if from != to {
         debt.owed = to;
         state.debts.set(payment, debt);
@@ -44,29 +44,30 @@ pub(super) fn update(state: &mut State, payment: PaymentNo) -> Fen {
     to
 }
 
-/// What the bill states, less the recoveries that stand and what accounts pay, and at most the sum withdrawn.
-fn owed(state: &State, payment: PaymentNo) -> Fen {
-    let Some(debt) = state.debts.get(payment).filter(|_| !state.is_taken_back(payment)) else {
-        return Fen::ZERO;
-    };
-    let most = debt.withdrawn.saturating_sub(debt.refunded);
-    let Some((issuer, bill)) = state.bill_of(payment).filter(|_| state.revision_of(payment).is_some()) else {
-        return most;
-    };
-    let standing = state.bill_aid(issuer, bill);
-    let recovered = standing.recoveries.map_or(Fen::ZERO, |recoveries| recoveries.sum);
-    let due = standing.stated.saturating_sub(recovered.saturating_sub(debt.withdrawn));
-    if standing.last == Some(payment) {
-        due.saturating_sub(standing.net).min(debt.withdrawn)
-    } else {
-        Fen::ZERO
+/// Adds a recovery that was withdrawn and cannot be reversed.
+pub(super) fn add(state: &mut State, payment: PaymentNo, recovery: RefundNo, file: FileNumber) {
+    let none = DebtRecord { withdrawn: Fen::ZERO, waived: Fen::ZERO, owed: Fen::ZERO, aid: Fen::ZERO, file };
+    let debt = state.debts.get(payment).copied().unwrap_or(none);
+    let refund = &state.refunds[recovery];
+    let withdrawn = debt.withdrawn.checked_add(refund.without_cash()).unwrap_or(Fen::MAX);
+    let aid = debt.aid.checked_add(refund.aid()).unwrap_or(Fen::MAX);
+    set_within_revision(state, payment, DebtRecord { withdrawn, aid, file, ..debt });
+}
+
+/// Stores a debt. If the bill has revisions, it is at most what the bill states, less what donors pay and the recoveries that stand.
+fn set_within_revision(state: &mut State, payment: PaymentNo, debt: DebtRecord) {
+    state.debts.set(payment, debt);
+    if let Some(revision) = state.revision_of(payment) {
+        let aid = state.aid_of(Some(payment), Some(revision));
+        let claim = aid.stated.saturating_sub(aid.net).saturating_sub(aid.deducted);
+        state.debts.set(payment, DebtRecord { waived: debt.withdrawn.saturating_sub(claim), ..debt });
     }
 }
 
 /// Takes a part of an institution's refund from the debt, and returns what is left of that.
 pub(super) fn refund(state: &mut State, payment: PaymentNo, amount: Fen) -> Fen {
     if let Some(mut debt) = state.debts.get(payment).copied() {
-        debt.refunded = debt.refunded.checked_add(amount).expect("no more than was withdrawn");
+        debt.waived = debt.waived.checked_add(amount).expect("no more than was withdrawn");
         state.debts.set(payment, debt);
     }
     update(state, payment)
@@ -74,8 +75,7 @@ pub(super) fn refund(state: &mut State, payment: PaymentNo, amount: Fen) -> Fen 
 
 /// Lets a new revision state the whole bill again. The debt goes on with the payment that has replaced the `former` one.
 pub(super) fn revise(state: &mut State, former: PaymentNo, last: PaymentNo) {
-    let Some(mut debt) = state.debts.get(former).copied() else { return };
-    debt.refunded = Fen::ZERO;
+    let Some(debt) = state.debts.get(former).copied() else { return };
     state.debts.remove(former);
-    state.debts.set(last, debt);
+    set_within_revision(state, last, DebtRecord { waived: Fen::ZERO, ..debt });
 }

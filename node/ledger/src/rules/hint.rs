@@ -127,7 +127,8 @@ pub(crate) fn hint(state: &State, caller: &Caller, call: &Call, refusal: Refusal
             Some(Hint::AtMost(state.holds.get(*hold)?.amount))
         }
         (Refusal::RefundExceedsPayment, Call::Refund(Refund { payment, .. })) => {
-            Some(Hint::AtMost(state.payments.get(*payment)?.unrefunded()))
+            let payment = state.payments.find(*payment)?;
+            state.payments[payment].unrefunded().checked_add(state.debt_of(payment)).map(Hint::AtMost)
         }
         (Refusal::RefundExceedsPayment, Call::Recover(Recover { payment, .. })) => {
             let record = state.payments.get(*payment)?;

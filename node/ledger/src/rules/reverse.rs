@@ -4,7 +4,7 @@ use super::hold::resolve;
 use super::refund::ensure_insured_may_refund;
 use super::refunding::{RefundWindow, refund_payment};
 use super::undo_refund::{Undoing, undo_refund};
-use super::{RuleResult, Verb, done, ensure, invoice, retention};
+use super::{RuleResult, Verb, debt, done, ensure, invoice, retention};
 use crate::command::Caller;
 use crate::decision::{Event, Events, Original, Outcome, Refusal};
 use crate::id::{HoldId, PaymentId, RefundId, RequestId};
@@ -129,6 +129,7 @@ pub(super) fn reverse_payment(
         Some(refund_payment(state, payment, None, window)?)
     };
     state.payments[payment].reversed = true;
+    debt::update(state, payment);
     retention::follow_cancellations(state, payment);
     Ok(undone)
 }

@@ -58,11 +58,9 @@ pub(super) fn is_within_revision(state: &State, caller: &Caller, number: RefundN
     let Some((issuer, bill)) = state.bill_of(refund.payment) else { return true };
     let Some(revision) = state.revisions.get((issuer, bill)) else { return true };
     let standing = state.bill_aid(issuer, bill);
-    let recovered =
-        standing.recoveries.map_or(Fen::ZERO, |recoveries| recoveries.sum.saturating_sub(standing.withdrawn));
     let more = if refund.recovery.is_some() { Fen::ZERO } else { refund.aid() };
     (!matches!(caller, Caller::Institution(_)) || state.payments[refund.payment].awaits_platform())
         && standing.last == Some(refund.payment)
         && refund.own.is_none()
-        && Sum::from(standing.net).plus(recovered).plus(more) <= Sum::from(revision.amount)
+        && Sum::from(standing.net).plus(standing.deducted).plus(more) <= Sum::from(revision.amount)
 }

@@ -6,8 +6,7 @@ use crate::command::Caller;
 use crate::decision::{Event, Events, Refusal};
 use crate::id::{FileNumber, PaymentId, RefundId};
 use crate::level;
-use crate::money::Fen;
-use crate::state::{DebtRecord, Payee, PaymentNo, State};
+use crate::state::{Payee, State};
 use serde::{Deserialize, Serialize};
 
 /// The area that was paid, or its province, withdraws a recovery of any age. That reverses it if the money can still be taken.
@@ -41,7 +40,7 @@ impl Verb for WithdrawRecovery {
         let refund = &state.refunds[number];
         let recovery = *refund.recovery.as_deref().ok_or(Refusal::RecoveryUnknown)?;
         ensure(!refund.undone && recovery.withdrawn.is_none(), Refusal::StatusUnchanged)?;
-        let (payment, amount) = (refund.payment, refund.without_cash());
+        let payment = refund.payment;
         let last = state.carrier_of(payment);
 
         // An undoing refuses before its first change.
@@ -53,7 +52,7 @@ impl Verb for WithdrawRecovery {
             (Ok(events), _) => events,
             (Err(refusal), Payee::Premium(..)) => return Err(refusal),
             (Err(_), Payee::Institution(..)) => {
-                self.owe(state, last, amount);
+                debt::add(state, last, number, self.file);
                 Events::new()
             }
         };
@@ -63,14 +62,5 @@ impl Verb for WithdrawRecovery {
         }
         events.push(Event::DebtSet { payment: state.payments.key(last), debt: debt::update(state, last) });
         Ok(events)
-    }
-}
-
-impl WithdrawRecovery {
-    fn owe(&self, state: &mut State, payment: PaymentNo, amount: Fen) {
-        let none = DebtRecord { withdrawn: Fen::ZERO, refunded: Fen::ZERO, owed: Fen::ZERO, file: self.file };
-        let debt = state.debts.get(payment).copied().unwrap_or(none);
-        let withdrawn = debt.withdrawn.checked_add(amount).unwrap_or(Fen::MAX);
-        state.debts.set(payment, DebtRecord { withdrawn, file: self.file, ..debt });
     }
 }

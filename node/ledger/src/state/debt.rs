@@ -11,12 +11,21 @@ use serde::{Deserialize, Serialize};
 pub struct DebtRecord {
     /// The money of accounts in the withdrawn recoveries.
     pub withdrawn: Fen,
-    /// What the institution's refunds have taken of the debt, since its last revision.
-    pub refunded: Fen,
-    /// The debt.
+    /// The part of it that the institution no longer asks for, by its last revision and its refunds since.
+    pub waived: Fen,
+    /// The debt: the rest, unless the payment is taken back.
     pub owed: Fen,
+    /// The donors' part of what was withdrawn. The rest is the own account's, which no revision states.
+    pub aid: Fen,
     /// The case number of the last withdrawal.
     pub file: FileNumber,
+}
+
+impl DebtRecord {
+    /// What the institution asks for.
+    pub(crate) fn claim(&self) -> Fen {
+        self.withdrawn.saturating_sub(self.waived)
+    }
 }
 
 /// A change of a debt, which counts in its month.
@@ -40,13 +49,14 @@ impl State {
         self.debts.get(payment).map_or(Fen::ZERO, |debt| debt.owed)
     }
 
-    /// True if the institution has cancelled a payment, or has refunded all that the recoveries had left of it. A revision that
+    /// True if the institution has cancelled a payment, or has refunded the last money of accounts in it. A revision that
     /// has done the latter may still state an amount.
     pub(crate) fn is_taken_back(&self, payment: PaymentNo) -> bool {
         let record = &self.payments[payment];
         let is_refunded = || {
-            let last = self.standing_refunds(payment).next();
-            record.unrefunded().is_zero() && last.is_none_or(|last| self.refunds[last].recovery.is_none())
+            let mut refunds = self.standing_refunds(payment).map(|refund| &self.refunds[refund]);
+            let last = refunds.find(|refund| !refund.without_cash().is_zero());
+            record.unrefunded().is_zero() && last.is_none_or(|last| last.recovery.is_none())
         };
         record.is_cancelled() || record.reversed || self.revision_of(payment).is_none() && is_refunded()
     }

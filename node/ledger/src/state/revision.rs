@@ -1,6 +1,6 @@
 //! The revisions of bills (rule `bill-revision`). Their money is in the records of payments and refunds.
 
-use super::{Payee, PaymentNo, PersonNo, RefundNo, RefundRecord, Spent, State};
+use super::{DebtRecord, Payee, PaymentNo, PersonNo, RefundNo, RefundRecord, Spent, State};
 use crate::codec;
 use crate::decision::Skipped;
 use crate::id::{Institution, Position, Province, Reference};
@@ -65,8 +65,8 @@ pub(crate) struct BillAid {
     /// What the donors are paying.
     pub net: Fen,
     pub recoveries: Option<Recoveries>,
-    /// The part of the recoveries that was withdrawn. The area pays it, and the donors do not.
-    pub withdrawn: Fen,
+    /// The part of the recoveries that was not withdrawn, and that nobody pays.
+    pub deducted: Fen,
 }
 
 impl BillAid {
@@ -74,8 +74,7 @@ impl BillAid {
     pub(crate) fn net_of(&self, amount: Fen) -> Fen {
         let Some(Recoveries { sum, ceiling }) = self.recoveries else { return amount };
         // A lower amount takes the area's debt first.
-        let standing = sum.saturating_sub(self.withdrawn);
-        amount.saturating_sub(standing).min(ceiling.saturating_sub(sum))
+        amount.saturating_sub(self.deducted).min(ceiling.saturating_sub(sum))
     }
 }
 
@@ -105,15 +104,14 @@ impl State {
         let recoveries = last
             .filter(|_| self.rule_level() >= level::RECOVERIES_ARE_DEDUCTED)
             .and_then(|last| self.recoveries(last, revision.and_then(|revision| revision.replaced)));
-        let gross = plus(net, recoveries.map_or(Fen::ZERO, |recoveries| recoveries.sum));
+        let recovered = recoveries.map_or(Fen::ZERO, |recoveries| recoveries.sum);
         let debt = last.and_then(|last| self.debts.get(last));
-        let stated = match (revision, debt) {
-            (Some(revision), Some(debt)) => gross.min(revision.amount).saturating_sub(debt.refunded).max(net),
-            (None, Some(debt)) => gross.saturating_sub(debt.refunded).max(net),
-            (Some(revision), None) if net.is_zero() => gross.min(revision.amount),
-            _ => gross,
-        };
-        BillAid { last, stated, net, recoveries, withdrawn: debt.map_or(Fen::ZERO, |debt| debt.withdrawn) }
+        let deducted = recovered.saturating_sub(debt.map_or(Fen::ZERO, |debt| debt.aid));
+        // A debt may include money of the own account, which is no aid.
+        let gross = plus(net, plus(deducted, debt.map_or(Fen::ZERO, DebtRecord::claim)).min(recovered));
+        let bound = revision.filter(|_| net.is_zero() || debt.is_some());
+        let stated = bound.map_or(gross, |revision| gross.min(revision.amount).max(net));
+        BillAid { last, stated, net, recoveries, deducted }
     }
 
     /// The recoveries of a bill's last payment, with those of the ones that it has `replaced`.
@@ -149,10 +147,7 @@ impl State {
 
     /// The payment that carries the recoveries of this one: itself, or the last of those with which revisions have replaced it.
     pub(crate) fn carrier_of(&self, payment: PaymentNo) -> PaymentNo {
-        let revision = self
-            .revision_of(payment)
-            .filter(|revision| revision.replaced.is_some() && !self.is_taken_back(payment));
-        revision.and_then(|revision| revision.payment).unwrap_or(payment)
+        self.revision_of(payment).and_then(|_| self.last_of_same_bill(payment)).unwrap_or(payment)
     }
 
     /// The last payment of a bill, whichever transaction has made it or brought it back.

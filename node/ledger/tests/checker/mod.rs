@@ -296,9 +296,14 @@ pub fn play_world_of_refunds(seed: u64, length: usize, report: &mut Coverage) ->
     }
 }
 
-/// Plays a world at level 8, or from level 9 on, and demands the laws of money of that level. Every other world has frequent refunds.
+/// Plays a world at level 8, or from level 9 on, and demands the laws of money of that level. Every other world has frequent refunds,
+/// or at level 10 frequent recoveries.
 pub fn play_world_of_money(seed: u64, level: u16, report: &mut Coverage) -> Result<MoneyLaws, String> {
-    let mut rng = if seed.is_multiple_of(2) { frequent_refunds(seed) } else { Rng::new(seed) };
+    let mut rng = match (seed % 4, level) {
+        (2 | 3, 10..) => frequent_recoveries(seed),
+        (0 | 2, _) => frequent_refunds(seed),
+        _ => Rng::new(seed),
+    };
     let policy = rng.next_start().policy & 0x1f | if level == 8 { 0xc3 } else { 0xe3 };
     let start = Start { bare: false, policy };
     let steps: Vec<Step> = (0..1_500).map(|_| rng.next_step()).collect();
@@ -328,6 +333,19 @@ fn frequent_refunds(seed: u64) -> Rng {
         Settle | SetQuota | ProposeRelation | AcceptRelation | ReleaseRelation | SendTransfer => {
             (verb, 3 * usual)
         }
+        _ => (verb, usual),
+    };
+    Rng::with_verbs(seed, Verb::ALL.iter().map(frequency).collect())
+}
+
+/// Some of the recoveries become withdrawals.
+fn frequent_recoveries(seed: u64) -> Rng {
+    use Verb::*;
+    let frequency = |&(verb, usual): &(Verb, u16)| match verb {
+        Recover => (verb, 24 * usual),
+        ReviseBill => (verb, 14 * usual),
+        Settle | SetQuota | CreditAccount | FundQuota | TrackCancellation => (verb, 5 * usual),
+        Refund | Reverse | ProposeRelation | AcceptRelation | ActivateWallet => (verb, 3 * usual),
         _ => (verb, usual),
     };
     Rng::with_verbs(seed, Verb::ALL.iter().map(frequency).collect())

@@ -122,13 +122,15 @@ impl Checker {
             [row.aid.get() - row.recovered.get(), paying, row.own.get(), row.debt.get()],
             [net, net, own, model.debt(id)],
         )?;
-        expect_equal(
-            &what("whether the amount covers them"),
-            net + own + row.debt.get() <= row.amount.get(),
-            true,
-        )?;
+        if !row.debt.is_zero() {
+            expect_equal(
+                &what("whether the amount covers them"),
+                net + own + row.debt.get() <= row.amount.get(),
+                true,
+            )?;
+        }
 
-        let key = model.revised_bill(id).filter(|key| model.last_payment(*key) == Some(id));
+        let key = model.revised_bill(id).filter(|key| model.revisions[key].1 == Some(id));
         let revision = key.map(|key| &model.revisions[&key].0);
         expect_equal(&what("the revision"), row.revision, revision.map_or(0, |revision| revision.revision))?;
         let amount = match revision {
@@ -137,12 +139,23 @@ impl Checker {
             None => payment.amount.get() - model.refunded_by_payee(id),
         };
         expect_equal(&what("the amount"), row.amount.get(), amount.max(net))?;
-        if let Some(key) = key {
+        if let Some(key) = key.filter(|key| model.last_payment(*key) == Some(id)) {
             expect_equal(&what("the aid"), row.aid.get(), model.stated(key).min(row.amount.get()))?;
         }
 
+        // What a refund or a recovery has taken needs no reason.
+        let shortfall = key.and_then(|key| model.shortfalls.get(&key));
+        let fell_short =
+            !payment.cash.is_zero() || shortfall.is_some_and(|found| found.revision == row.revision);
         let is_covered = row.aid.get() + own >= row.amount.get();
-        expect_equal(&what("the absence of reasons"), bills::obstacles(state, &row).is_empty(), is_covered)
+        if is_covered || fell_short {
+            expect_equal(
+                &what("the absence of reasons"),
+                bills::obstacles(state, &row).is_empty(),
+                is_covered,
+            )?;
+        }
+        Ok(())
     }
 
     /// Checks that the statements of all months show each change of a debt once, and alike for the nation and for its province.

@@ -29,6 +29,7 @@ pub fn state() -> State {
     clearing(&mut state);
     books(&mut state, donor, relation);
     senders(&mut state);
+    bills(&mut state, beneficiary);
     state.requests.set((REQUEST, Caller::Institution(hospital())), request());
     state
 }
@@ -333,6 +334,22 @@ fn senders(state: &mut State) {
     let key = state.sender_keys.add(name, SenderKeyRecord { latest });
     let links = [Some(SenderLink { key, previous: None }), None, None, None];
     state.submissions.add(PAYMENT.0, SubmissionRecord { last: 9, at: AT, links });
+}
+
+fn bills(state: &mut State, beneficiary: PersonNo) {
+    let payment = state.payments.numbers().next().expect("a payment");
+    state.debts.set(
+        payment,
+        DebtRecord { withdrawn: fen(913), waived: fen(2), owed: fen(911), aid: fen(912), file: file() },
+    );
+    state
+        .debt_changes
+        .set(REFUND.0, DebtChange { payment, at: AT, from: fen(914), to: fen(915), file: file() });
+    let skipped = vec![Skipped { relation: RELATION, reason: Refusal::QuotaUsedUp }];
+    state.shortfalls.set(
+        (Issuer::Institution(hospital()), Reference::new("S-2").expect("a name")),
+        Shortfall { revision: 916, position: HOLD.0, beneficiary, skipped },
+    );
 }
 
 /// A remembered answer. It is decoded from bytes, because only the ledger can create one.

@@ -10,6 +10,7 @@
 //! that debt together.
 
 use super::Model;
+use super::records::RefundRecord;
 use super::revisions::{BillKey, issuer};
 use ledger::state::Issuer;
 use ledger::{Call, Event, PaymentId, RelationId, Transaction};
@@ -44,12 +45,12 @@ pub struct MoneyLaws {
     debts: BTreeMap<PaymentId, u64>,
 }
 
-/// The sum of the recoveries of some payments that were withdrawn and not reversed.
-fn withdrawn(model: &Model, counts: impl Fn(PaymentId) -> bool) -> u64 {
+/// The recoveries of some payments that were withdrawn and not reversed.
+fn withdrawn(model: &Model, counts: impl Fn(PaymentId) -> bool) -> impl Iterator<Item = &RefundRecord> {
     let standing = model.refunds.values().filter(|refund| !refund.undone);
     let withdrawn =
         standing.filter(|refund| refund.recovery.is_some_and(|recovery| recovery.withdrawn.is_some()));
-    withdrawn.filter(|refund| counts(refund.payment)).map(|refund| refund.of_accounts()).sum()
+    withdrawn.filter(move |refund| counts(refund.payment))
 }
 
 impl MoneyLaws {
@@ -124,7 +125,9 @@ impl MoneyLaws {
                 .filter(|refund| bill.payments.contains(&refund.payment))
                 .flat_map(|refund| &refund.legs);
             let recovered: u64 = parts.map(|part| part.amount.get()).sum();
-            let recovered = recovered.saturating_sub(withdrawn(model, |id| bill.payments.contains(&id)));
+            let owed: u64 =
+                withdrawn(model, |id| bill.payments.contains(&id)).map(RefundRecord::of_donors).sum();
+            let recovered = recovered - owed;
             let due = bill.aid.saturating_sub(recovered);
             self.deductions += u64::from(is_revised && recovered > 0);
             if net > due || net < due && !bill.is_lowered {
@@ -144,6 +147,7 @@ impl MoneyLaws {
             let bill = model.revised_bill(id);
             let most =
                 withdrawn(model, |other| other == id || bill.is_some() && model.revised_bill(other) == bill);
+            let most: u64 = most.map(RefundRecord::of_accounts).sum();
             if debt > most {
                 return Err(format!(
                     "the law of debts fails: {id:?} has a debt of {debt}, and {most} were withdrawn"

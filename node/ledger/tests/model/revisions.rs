@@ -111,7 +111,7 @@ impl Model {
     /// What the institution loses by the recoveries of a bill: those that were not withdrawn.
     pub(super) fn deducted(&self, key: BillKey) -> u64 {
         let withdrawn =
-            self.last_payment(key).and_then(|last| self.claims.get(&last)).map_or(0, |claim| claim.withdrawn);
+            self.last_payment(key).and_then(|last| self.claims.get(&last)).map_or(0, |claim| claim.aid);
         self.recoveries(key).map_or(0, |recoveries| recoveries.sum.get().saturating_sub(withdrawn))
     }
 

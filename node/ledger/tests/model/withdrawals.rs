@@ -13,7 +13,9 @@ use ledger::{Caller, Event, FileNumber, PaymentId, Position, Refusal, Stamp};
 pub struct Claim {
     /// The sum of the recoveries that were withdrawn and not reversed.
     pub withdrawn: u64,
-    /// What the institution still asks of it.
+    /// The donors' money in them.
+    pub aid: u64,
+    /// What the institution still asks of the sum.
     pub open: u64,
     /// What the statements have shown of it so far.
     pub booked: u64,
@@ -31,6 +33,11 @@ pub struct DebtBooking {
 }
 
 impl RefundRecord {
+    /// The money of donors in it.
+    pub fn of_donors(&self) -> u64 {
+        self.legs.iter().map(|part| part.amount.get()).sum()
+    }
+
     /// The money of accounts in it.
     pub fn of_accounts(&self) -> u64 {
         self.amount.get() - self.cash.get()
@@ -59,8 +66,10 @@ impl Model {
             self.undo_refund(at, caller, id, false)
         };
         if reversed.is_err() && payee(&self.payments[&refund.payment]).is_some() {
-            let claim = self.claims.entry(last).or_insert(Claim { withdrawn: 0, open: 0, booked: 0, file });
+            let claim =
+                self.claims.entry(last).or_insert(Claim { withdrawn: 0, aid: 0, open: 0, booked: 0, file });
             claim.withdrawn += refund.of_accounts();
+            claim.aid += refund.of_donors();
             claim.open += refund.of_accounts();
             claim.file = file;
             self.limit_claim(last);
