@@ -1,4 +1,4 @@
-// Tells a province of the areas whose premiums of the coming year the app cannot pay.
+// Tells a province of the areas whose premiums of the coming year nobody can pay.
 import { area } from '../areas.js';
 import { h } from '../dom.js';
 import { find, now } from '../server.js';

@@ -176,7 +176,7 @@ test('a province is told of the areas that lack a tariff for the coming year', a
   assert.match(await look(henan.finance), new RegExp(`尚未设置 ${year} 年居民医保缴费标准.*郑州.*洛阳`));
   submit({ caller: { province: '41' }, set_tariff: { area: ZHENGZHOU, premium: 'PREMIUM_RESIDENT', year, exactly: '400.00', effective } });
   await look(henan.finance, `month/${MONTH}`);
-  assert.match(await look(henan.finance), /无法在应用中缴费：\s*河南洛阳/);
+  assert.match(await look(henan.finance), /无法缴费：\s*河南洛阳/);
 });
 
 test('both sides download their files, which agree with their pages after the advance', async () => {
