@@ -141,6 +141,8 @@ struct Reconciliation {
     totals: Vec<v1::ReconcileTotal>,
     /// The net totals of an area by the codes of its institutions. None for an institution.
     institutions: Option<BTreeMap<String, RowTotals>>,
+    /// The changes of the area's debts for withdrawn recoveries.
+    debts: Vec<v1::Movement>,
     compared: Option<ComparisonResult>,
     /// The rows to list. None if there are only totals.
     rows: Option<Vec<v1::ReconcileRow>>,
@@ -187,6 +189,7 @@ impl Reconciliation {
             }
             if page.last {
                 self.is_over = page.day_over;
+                self.debts.extend(page.debts);
                 self.add_totals(day, page.totals);
                 return Ok(());
             }

@@ -191,8 +191,9 @@ fn format_enum(name: &str, text: &str) -> String {
         return "a death was registered".to_owned();
     }
     // Longer prefixes come first, because one may begin with another.
-    const PREFIXES: [&str; 23] = [
+    const PREFIXES: [&str; 24] = [
         "OBSTACLE_KIND_",
+        "BILL_STATE_",
         "PAYMENT_STATE_",
         "CLEARING_STAGE_",
         "BOOKING_KIND_",

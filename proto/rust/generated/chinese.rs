@@ -492,6 +492,7 @@
 ("recommended_months", "测算月数"),
 ("lacks_direct_aid_of", "未计入家庭共济的省份"),
 ("count", "笔数"),
+("debts", "撤回追回的应付款"),
 ("aid", "共济支付"),
 ("clearing_type", "清算类别"),
 ("is_refund", "退费"),

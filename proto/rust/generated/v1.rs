@@ -11622,6 +11622,10 @@ pub struct ReconcileResponse {
     /// True if the day is over. Otherwise, more rows may follow later.
     #[prost(bool, tag = "5")]
     pub day_over: bool,
+    /// The day's changes of the area's debts for withdrawn recoveries. No account pays them, so they are in no row and no total.
+    /// Only in the last message.
+    #[prost(message, repeated, tag = "6")]
+    pub debts: ::prost::alloc::vec::Vec<Movement>,
 }
 impl ::prost::Name for ReconcileResponse {
     const NAME: &'static str = "ReconcileResponse";

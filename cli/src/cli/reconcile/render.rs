@@ -33,11 +33,26 @@ impl Reconciliation {
             lines.push(institutions_table(institutions));
         }
         lines.push(totals_table(&self.totals));
+        if !self.debts.is_empty() {
+            let sum = self.debts.iter().filter_map(|debt| yuan::parse(&debt.amount)).sum();
+            lines.push(tr!(
+                "besides, the area owes {} yuan for withdrawn recoveries:",
+                yuan::format_grouped(sum)
+            ));
+            lines.push(show::rows(
+                &self.debts_json(),
+                &["at", "institution", "payment", "bill", "file", "amount"],
+            ));
+        }
         if let Some(compared) = &self.compared {
             lines.push(render_comparison(compared));
         }
         lines.push(show::origin(self.header.index, self.header.node));
         lines.join("\n\n")
+    }
+
+    fn debts_json(&self) -> Vec<Value> {
+        self.debts.iter().map(json::with_defaults).collect()
     }
 
     pub fn json(&self) -> Value {
@@ -52,6 +67,7 @@ impl Reconciliation {
             "institutions": self.institutions.as_ref().map(|all| all.iter().map(institution).collect::<Vec<_>>()),
             "header": json::with_defaults(&self.header),
             "totals": self.totals.iter().map(json::with_defaults).collect::<Vec<_>>(),
+            "debts": self.debts_json(),
             "compared": self.compared.as_ref().map(compared_json),
             "rows": self.rows.as_ref().map(|rows| rows.iter().map(json::with_defaults).collect::<Vec<_>>()),
         })

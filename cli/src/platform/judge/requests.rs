@@ -250,8 +250,7 @@ pub fn cached_denial(evidence: &Evidence) -> Option<String> {
 
 /// Only a reversal may raise a bill that relatives have paid in part.
 pub fn share_sent_again(evidence: &Evidence) -> Option<String> {
-    let share =
-        Some(evidence.case.share()).filter(|_| !evidence.case.plan().steps.contains(&Step::Reverse))?;
+    let share = (!evidence.case.plan().steps.contains(&Step::Reverse)).then(|| evidence.case.share())?;
     let paid = evidence.revisions().find(|sent| sent.told().is_some_and(|aid| (1..share).contains(&aid)))?;
     let mut later = evidence.notes.revisions(evidence.case).filter(|sent| sent.bill() == paid.bill());
     let again = later

@@ -76,6 +76,7 @@ impl Query for FakeNode {
             totals: vec![pb::ReconcileTotal { count: 3, ..Default::default() }],
             last: true,
             day_over: true,
+            debts: Vec::new(),
         };
         let messages = match self.reaction() {
             Some(Reaction::Fail(status)) => vec![Ok(first), Err(status)],

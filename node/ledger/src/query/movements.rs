@@ -240,6 +240,13 @@ pub fn shares(
     shares
 }
 
+/// The row of a change of a debt.
+pub(super) fn of_debt(state: &State, position: Position, change: &DebtChange) -> Vec<Movement> {
+    let mut collector = MovementCollector { state, position, at: change.at, rows: Vec::new() };
+    collector.add_debt(change);
+    collector.rows
+}
+
 /// The first position of a month, and the first one after it. None if nothing was decided in the
 /// month.
 pub fn position_range(state: &State, month: Month) -> Option<(Position, Position)> {

@@ -4,6 +4,7 @@
 //! A refund has negative amounts, and counts on the day of the refund. An undone refund counts as
 //! paid again. All rows stay in the list, so the net amount is their sum.
 
+use super::movements::{self, Movement};
 use crate::command::{Insurance, Invoice, Premium};
 use crate::decision::Skipped;
 use crate::id::{Area, FileNumber, Institution, MedType, PaymentId, Person, Position, Province, RefundId};
@@ -188,10 +189,9 @@ pub fn page(
     after: Option<Position>,
     limit: usize,
 ) -> DayPage {
-    let Some(first) = state.days.get(day) else { return DayPage { rows: Vec::new(), next: None } };
-    let begin = Position::first_of(*first);
-    let next_day = state.days.range(day.next()..).next();
-    let end = next_day.map_or(Position::MAX, |(_, index)| Position::first_of(*index));
+    let Some((begin, end)) = position_range(state, day) else {
+        return DayPage { rows: Vec::new(), next: None };
+    };
     let from = after.map_or(begin, |after| after.next().max(begin));
     let limit = limit.max(1);
 
@@ -231,6 +231,22 @@ pub fn page(
     let next = last_positions.into_iter().min();
     let rows = rows.into_iter().filter(|((position, _), _)| next.is_none_or(|next| *position <= next));
     DayPage { rows: rows.filter_map(|(_, row)| row).collect(), next }
+}
+
+/// The changes of the debts for withdrawn recoveries on a day (rule `correction-withdrawal`).
+pub fn debts(state: &State, reconciler: Reconciler, day: Day) -> Vec<Movement> {
+    let Some((begin, end)) = position_range(state, day) else { return Vec::new() };
+    let changes = state.debt_changes.range(begin..end);
+    let own =
+        changes.filter(|(_, change)| is_payee(state, reconciler, &state.payments[change.payment], change.at));
+    own.flat_map(|(position, change)| movements::of_debt(state, *position, change)).collect()
+}
+
+/// The first position of a day, and the first one after it. None if nothing was decided on it.
+fn position_range(state: &State, day: Day) -> Option<(Position, Position)> {
+    let begin = Position::first_of(*state.days.get(day)?);
+    let next_day = state.days.range(day.next()..).next();
+    Some((begin, next_day.map_or(Position::MAX, |(_, index)| Position::first_of(*index))))
 }
 
 /// True if the party is the payee of a payment, for a row at this time.

@@ -8,7 +8,7 @@ use super::pay::{self, Bill, Plan};
 use super::premium_bill::PremiumClaim;
 use super::refunding::{RefundWindow, refund_payment};
 use super::undo_refund::{Undoing, undo_refund};
-use super::{RuleResult, Verb, debt, done, ensure, invoice, pay_premium, retention};
+use super::{RuleResult, Verb, debt, done, ensure, invoice, is_payee_blocked, pay_premium, retention};
 use crate::command::{
     Caller, Credential, CredentialKind, InstitutionKind, Insurance, Invoice, Premium, Spend,
 };
@@ -140,7 +140,8 @@ impl ReviseBill {
         )
     }
 
-    /// Refuses new aid for a bill that was recovered, and a bill that other transaction types have in hand.
+    /// Refuses new aid for a bill that was recovered, a bill that other transaction types have in hand, and a higher
+    /// debt to a suspended institution.
     fn ensure_changeable(&self, state: &State, issuer: Issuer, standing: BillAid) -> RuleResult<()> {
         let BillAid { last, net, recoveries, .. } = standing;
         let is_raised = standing.net_of(self.amount) > net;
@@ -157,7 +158,11 @@ impl ReviseBill {
         let is_busy = last
             .map(|last| &state.payments[last])
             .is_some_and(|paid| paid.own.refunded < paid.own.amount || paid.awaits_platform());
-        ensure(!is_claimed && !is_barred && !is_busy, Refusal::BillPaid)
+        ensure(!is_claimed && !is_barred && !is_busy, Refusal::BillPaid)?;
+        let has_waived =
+            last.and_then(|last| state.debts.get(last)).is_some_and(|debt| !debt.waived.is_zero());
+        let raises_debt = has_waived && self.amount > standing.stated;
+        ensure(!raises_debt || !is_payee_blocked(state, institution), Refusal::InstitutionSuspended)
     }
 
     /// Lets the donors pay `net`. Undoes the last refund if that gives the amount, because its money is retained even after a

@@ -25,6 +25,8 @@ pub(super) enum Undoing {
     /// A request is reversed, or a cancellation is no longer in force.
     Reversal,
     Revision,
+    /// The agency withdraws its recovery.
+    Withdrawal,
 }
 
 /// Undoes a refund completely, or refuses. Returns no event if it was undone already, or if the payment
@@ -46,7 +48,7 @@ pub(super) fn undo_refund(
         || matches!(*caller, Caller::Institution(caller) if is_payee_blocked(state, caller));
     // A cancellation that has not come about gives the payee nothing new (rule `retention-unanswered`).
     let is_cancellation_void = state.rule_level() >= level::RETENTION && record.awaits_platform();
-    ensure(!is_blocked || is_cancellation_void, Refusal::InstitutionSuspended)?;
+    ensure(!is_blocked || is_cancellation_void || why == Undoing::Withdrawal, Refusal::InstitutionSuspended)?;
     let revives_recovered_bill =
         record.unrefunded().is_zero() && invoice::is_recovered_elsewhere(state, payment);
     ensure(!revives_recovered_bill, Refusal::ReversalImpossible)?;

@@ -46,7 +46,7 @@ impl Verb for WithdrawRecovery {
         // An undoing refuses before its first change.
         let undone = match state.is_taken_back(payment) {
             true => Err(Refusal::ReversalImpossible),
-            false => undo_refund(state, caller, number, Undoing::Reversal),
+            false => undo_refund(state, caller, number, Undoing::Withdrawal),
         };
         let mut events = match (undone, state.payments[payment].payee) {
             (Ok(events), _) => events,

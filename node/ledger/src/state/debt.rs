@@ -49,15 +49,9 @@ impl State {
         self.debts.get(payment).map_or(Fen::ZERO, |debt| debt.owed)
     }
 
-    /// True if the institution has cancelled a payment, or has refunded the last money of accounts in it. A revision that
-    /// has done the latter may still state an amount.
+    /// True if the institution has cancelled or reversed a payment, and so claims nothing for it, whatever was recovered.
     pub(crate) fn is_taken_back(&self, payment: PaymentNo) -> bool {
         let record = &self.payments[payment];
-        let is_refunded = || {
-            let mut refunds = self.standing_refunds(payment).map(|refund| &self.refunds[refund]);
-            let last = refunds.find(|refund| !refund.without_cash().is_zero());
-            record.unrefunded().is_zero() && last.is_none_or(|last| last.recovery.is_none())
-        };
-        record.is_cancelled() || record.reversed || self.revision_of(payment).is_none() && is_refunded()
+        record.is_cancelled() || record.reversed
     }
 }

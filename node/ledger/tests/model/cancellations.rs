@@ -102,7 +102,9 @@ impl Model {
                 }
                 (true, ..) if self.is_past_refund_deadline(&payment) => return Err(Refusal::RefundTooLate),
                 (true, rest, _) => (vec![self.post_refund(at, params.payment, rest)], Some(RefundId(at))),
-                (false, _, Some(refund)) => (self.undo_refund(at, caller, refund, false)?, None),
+                (false, _, Some(refund)) => {
+                    (self.undo_refund(at, caller, refund, super::refunds::Cause::Reversal)?, None)
+                }
                 (false, _, None) => (vec![], None),
             };
         let stored = self.payments.get_mut(&params.payment).expect("known");

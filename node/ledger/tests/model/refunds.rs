@@ -41,6 +41,14 @@ enum Part {
     Leg(usize),
 }
 
+/// The reason for which a refund is undone.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Cause {
+    Reversal,
+    Revision,
+    Withdrawal,
+}
+
 impl Model {
     pub(super) fn refund(&mut self, at: Position, id: PaymentId, requested: Option<u64>) -> RuleResult {
         let mut reasons = Reasons::new();
@@ -356,7 +364,7 @@ impl Model {
         at: Position,
         caller: &Caller,
         id: RefundId,
-        is_revision: bool,
+        cause: Cause,
     ) -> RuleResult {
         let first = self.refunds[&id].clone();
         if first.undone {
@@ -370,6 +378,7 @@ impl Model {
             if let Caller::Institution(institution) = caller { Some(*institution) } else { None };
         let is_void = self.rule_level >= level::RETENTION && is_in_doubt(&payment);
         if !is_void
+            && cause != Cause::Withdrawal
             && payee(&payment)
                 .into_iter()
                 .chain(calling_institution)
@@ -396,7 +405,7 @@ impl Model {
         let is_allowed = self.rule_level < level::QUOTA_BOUNDS_UNDOING
             || self.has_been_given(id)
                 && self.may_undo_now(caller, id)
-                && (is_revision || self.follows_revision(calling_institution.is_some(), id));
+                && (cause == Cause::Revision || self.follows_revision(calling_institution.is_some(), id));
         if taken || !is_allowed || !self.can_be_debited_again(id) {
             return Err(Refusal::ReversalImpossible);
         }
@@ -594,8 +603,11 @@ impl Model {
                     {
                         return Err(Refusal::ReversalImpossible);
                     }
-                    let undone =
-                        if is_cancelled { vec![] } else { self.undo_refund(at, caller, *refund, false)? };
+                    let undone = if is_cancelled {
+                        vec![]
+                    } else {
+                        self.undo_refund(at, caller, *refund, Cause::Reversal)?
+                    };
                     refund_stays = undone.is_empty();
                     undone
                 }

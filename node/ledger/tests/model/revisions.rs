@@ -169,6 +169,13 @@ impl Model {
             Refusal::BillRecovered,
         )?;
         refuse_if(self.is_in_other_hands(caller, params, last), Refusal::BillPaid)?;
+        let could_claim_more =
+            last.and_then(|last| self.claims.get(&last)).is_some_and(|claim| claim.open < claim.withdrawn);
+        let is_suspended = matches!(*caller, Caller::Institution(code) if self.is_barred_from_payment(code));
+        refuse_if(
+            is_suspended && could_claim_more && params.amount.get() > self.stated(key),
+            Refusal::InstitutionSuspended,
+        )?;
 
         let mut events = vec![];
         if wanted > standing {
@@ -261,7 +268,7 @@ impl Model {
             && refund.recovery.is_none()
             && standing + refund.amount.get() - refund.cash.get() == wanted
             && against.check().is_ok()
-            && let Ok(events) = self.undo_refund(at, caller, id, true)
+            && let Ok(events) = self.undo_refund(at, caller, id, super::refunds::Cause::Revision)
             && !events.is_empty()
         {
             return Ok(events);

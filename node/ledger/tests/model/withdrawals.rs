@@ -3,7 +3,7 @@
 use super::cancellations::may_be_done;
 use super::invoices::payee;
 use super::records::RefundRecord;
-use super::refunds::refundable;
+use super::refunds::Cause;
 use super::{Model, RuleResult, fen};
 use ledger::rules::WithdrawRecovery;
 use ledger::{Caller, Event, FileNumber, PaymentId, Position, Refusal, Stamp};
@@ -63,7 +63,7 @@ impl Model {
         let reversed = if self.is_taken_back(refund.payment) {
             Err(Refusal::ReversalImpossible)
         } else {
-            self.undo_refund(at, caller, id, false)
+            self.undo_refund(at, caller, id, Cause::Withdrawal)
         };
         if reversed.is_err() && payee(&self.payments[&refund.payment]).is_some() {
             let claim =
@@ -89,17 +89,10 @@ impl Model {
         self.claims.get(&id).filter(|_| !self.is_taken_back(id)).map_or(0, |claim| claim.open)
     }
 
-    /// True if the institution wants nothing for a payment any more. Without revisions, it says so by refunding the last money
-    /// of accounts.
+    /// True if the institution wants nothing for a payment any more.
     pub fn is_taken_back(&self, id: PaymentId) -> bool {
         let payment = &self.payments[&id];
-        let mut refunds = self.recent_refunds(id).into_iter().map(|id| &self.refunds[&id]);
-        let last =
-            refunds.find(|refund| !refund.undone && refund.undoes.is_none() && refund.of_accounts() > 0);
-        let is_refunded = refundable(payment) == 0 && last.is_none_or(|last| last.recovery.is_none());
-        payment.reversed
-            || payment.cancellations.iter().any(may_be_done)
-            || is_refunded && self.revised_bill(id).is_none()
+        payment.reversed || payment.cancellations.iter().any(may_be_done)
     }
 
     /// Lets a new revision ask for all that was withdrawn, as far as it states that much.

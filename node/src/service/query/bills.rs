@@ -22,7 +22,7 @@ impl QueryCall<'_> {
             .map_err(invalid_field)?;
         let amount = amount.map(wire::format_yuan);
         let filter = format!("bills {} {} {}", request.person, request.side, request.amount);
-        let after = read_token(&filter, &request.page_token)?;
+        let after = read_token::<Option<_>>(&filter, &request.page_token)?.flatten();
         let is_donor = match request.side() {
             Side::Unspecified => {
                 return Err(status::bad_field("side", "must be SIDE_DONOR or SIDE_BENEFICIARY"));
@@ -59,7 +59,7 @@ impl QueryCall<'_> {
         request: pb::ListLoweredBillsRequest,
     ) -> Answered<pb::ListLoweredBillsResponse> {
         let filter = format!("the lowered bills of {}", request.month);
-        let after = read_token(&filter, &request.page_token)?;
+        let after = read_token::<Option<_>>(&filter, &request.page_token)?.flatten();
         let (state, header) = self.read_state(request.consistency).await?;
         let (selection, positions) = self.supervised(&state, &request.month)?;
         self.note_access(&filter);

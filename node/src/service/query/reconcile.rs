@@ -7,7 +7,7 @@ use crate::service::authorization::Parties;
 use crate::service::long_answer::{self, AnswerSender, Kind};
 use crate::service::shared::Shared;
 use crate::service::task_status;
-use ::ledger::query::reconcile::{DayPage, ReconcileRow, Reconciler, Totals, page};
+use ::ledger::query::reconcile::{DayPage, ReconcileRow, Reconciler, Totals, debts, page};
 use ::ledger::{Caller, Day, Position, Stamp};
 use proto::status;
 use proto::v1::{self as pb, Reason, reconcile_request};
@@ -115,6 +115,8 @@ struct Step {
     header: pb::ReplyHeader,
     day_over: bool,
     page: DayPage,
+    /// Only the last step has them.
+    debts: Vec<pb::Movement>,
 }
 
 /// Scans the payments and refunds after a position, outside of the runtime's threads. Clients take turns.
@@ -131,7 +133,9 @@ async fn scan(
             let reader = shared.reader(attempt)?;
             let day_over = is_over(&shared, reader.time(), query.day);
             let page = page(&reader, query.who, query.day, after, ROWS_PER_STEP);
-            Ok(Step { header: shared.reply_header(&reader), day_over, page })
+            let debts = if page.next.is_none() { debts(&reader, query.who, query.day) } else { Vec::new() };
+            let debts = debts.iter().map(wire::movement_to_proto).collect();
+            Ok(Step { header: shared.reply_header(&reader), day_over, page, debts })
         })
     });
     step.await.map_err(task_status)?
@@ -152,7 +156,7 @@ async fn send_rows(
         }
         sender.check_open()?;
         // Entries can be applied between two steps.
-        let Step { header, day_over, page: DayPage { rows, next } } =
+        let Step { header, day_over, page: DayPage { rows, next }, debts } =
             scan(shared, origin, query, after).await?;
         for row in &rows {
             totals.entry(row.group).or_default().add(row);
@@ -161,9 +165,8 @@ async fn send_rows(
         let response = |rows: &[ReconcileRow]| pb::ReconcileResponse {
             header: Some(header),
             rows: rows.iter().map(wire::reconcile_row_to_proto).collect(),
-            totals: Vec::new(),
-            last: false,
             day_over,
+            ..Default::default()
         };
         let shown: &[ReconcileRow] = if query.totals_only { &[] } else { &rows };
         let mut chunks = shown.chunks(ROWS_PER_MESSAGE);
@@ -173,8 +176,12 @@ async fn send_rows(
         }
         if next.is_none() {
             let totals = totals.iter().map(|(group, total)| wire::total_to_proto(group, total)).collect();
-            let last =
-                pb::ReconcileResponse { totals, last: true, ..response(last_rows.unwrap_or_default()) };
+            let last = pb::ReconcileResponse {
+                totals,
+                debts,
+                last: true,
+                ..response(last_rows.unwrap_or_default())
+            };
             return sender.send(last).await;
         }
         after = next;
