@@ -253,6 +253,7 @@ fn history_fields(state: &State) -> Vec<(String, Vec<u8>)> {
     vec![
         ("relation.end".into(), encode(&RelationRecord { end, ..relation.clone() })),
         ("payment.last_refund".into(), encode(&PaymentRecord { last_refund: number, ..payment.clone() })),
+        ("refund.whole".into(), encode(&RefundRecord { whole: Some(()), ..refund.clone() })),
         ("refund.previous".into(), encode(&RefundRecord { previous: number, ..refund.clone() })),
     ]
 }

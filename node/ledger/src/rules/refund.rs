@@ -45,7 +45,14 @@ impl Verb for Refund {
         let rest = self.amount.map(|amount| amount.saturating_sub(of_debt));
         let mut events = Events::new();
         if of_debt.is_zero() || !rest.unwrap_or(record.unrefunded()).is_zero() {
+            let refund = state.refunds.next_number();
             events.push(refund_payment(state, payment, rest, RefundWindow::Enforced)?);
+            if self.amount.is_none()
+                && state.rule_level() >= level::WITHDRAWALS
+                && is_recovered(state, payment)
+            {
+                state.refunds[refund].whole = Some(());
+            }
             retention::begin_for_request(state);
         }
         if !of_debt.is_zero() {
@@ -54,6 +61,10 @@ impl Verb for Refund {
         }
         Ok(events)
     }
+}
+
+fn is_recovered(state: &State, payment: PaymentNo) -> bool {
+    state.standing_refunds(payment).any(|refund| state.refunds[refund].recovery.is_some())
 }
 
 /// Refuses a premium whose year has begun, or whose insured has died (rule `premium-refund`).

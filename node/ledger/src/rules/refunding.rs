@@ -133,6 +133,7 @@ pub(super) fn refund_as(
         undone: false,
         recovery: None,
         previous,
+        whole: None,
     };
     state.add_refund(refund);
     Ok(event)
@@ -152,6 +153,7 @@ pub(super) fn add_empty_refund(state: &mut State, payment: PaymentNo) {
         undone: false,
         recovery: None,
         previous: link_next_refund(state, payment),
+        whole: None,
     };
     state.add_refund(refund);
 }

@@ -124,6 +124,7 @@ pub(super) fn undo_refund(
         undone: false,
         recovery: None,
         previous,
+        whole: None,
         ..original
     };
     state.add_refund(undoing);

@@ -49,9 +49,13 @@ impl State {
         self.debts.get(payment).map_or(Fen::ZERO, |debt| debt.owed)
     }
 
-    /// True if the institution has cancelled or reversed a payment, and so claims nothing for it, whatever was recovered.
+    /// True if the institution claims nothing for a payment, whatever was recovered: it has cancelled it, reversed it, or refunded
+    /// it as a whole. A revision overrules such a refund.
     pub(crate) fn is_taken_back(&self, payment: PaymentNo) -> bool {
         let record = &self.payments[payment];
-        record.is_cancelled() || record.reversed
+        let is_refunded = record.unrefunded().is_zero()
+            && self.standing_refunds(payment).any(|refund| self.refunds[refund].whole.is_some())
+            && self.revision_of(payment).is_none();
+        record.is_cancelled() || record.reversed || is_refunded
     }
 }

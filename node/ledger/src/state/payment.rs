@@ -311,6 +311,10 @@ pub struct RefundRecord {
     /// The payment's refund or undoing before this one, if that was made from `level::REFUND_HISTORY` on.
     #[serde(with = "codec::later")]
     pub previous: Option<RefundNo>,
+    /// Set if it was asked for without an amount after a recovery, from `level::WITHDRAWALS` on. The payee then gives up the
+    /// recovered part, too.
+    #[serde(with = "codec::later")]
+    pub whole: Option<()>,
 }
 
 impl RefundRecord {

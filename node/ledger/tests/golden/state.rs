@@ -237,6 +237,7 @@ fn spending(state: &mut State, beneficiary: PersonNo, relation: RelationNo, case
         undone: true,
         recovery: None,
         previous: None,
+        whole: None,
     };
     let refund = state.refunds.add(REFUND, refund);
     state.refunds[refund].undoes = Some(refund);

@@ -556,6 +556,7 @@ impl Model {
             Some(state::RefundPart { place: leg_index, amount, to })
         };
         Some(state::RefundRecord {
+            whole: self.whole_refunds.contains(&id).then_some(()),
             payment: state.payments.find(record.payment)?,
             at: record.at,
             amount: record.amount,

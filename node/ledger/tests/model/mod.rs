@@ -67,7 +67,7 @@ use ledger::{
 };
 use ledger::{Caller, RequestId};
 use records::{CaseRecord, OfferRecord, PortabilityRecord, RefundRecord};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub use direct::DirectAid;
 pub use ids::{LifeFacts, map_persons};
@@ -245,6 +245,8 @@ pub struct Model {
     pub shortfalls: BTreeMap<revisions::BillKey, revisions::Shortfall>,
     /// The claims for withdrawn recoveries, by the last payments of their bills.
     pub claims: BTreeMap<PaymentId, withdrawals::Claim>,
+    /// The refunds of recovered payments that named no amount.
+    pub whole_refunds: BTreeSet<RefundId>,
     pub debt_bookings: BTreeMap<Position, withdrawals::DebtBooking>,
     pub exports: BTreeMap<Caller, Stamp>,
     pub export_files: BTreeMap<(Caller, ledger::id::FileDigest), Stamp>,
@@ -317,6 +319,7 @@ impl Model {
             revisions: BTreeMap::new(),
             shortfalls: BTreeMap::new(),
             claims: BTreeMap::new(),
+            whole_refunds: BTreeSet::new(),
             debt_bookings: BTreeMap::new(),
             exports: BTreeMap::new(),
             export_files: BTreeMap::new(),

@@ -68,6 +68,10 @@ impl Model {
         reasons.check()?;
 
         let mut events = Vec::from_iter((!is_only_debt).then(|| self.post_refund(at, id, amount - of_debt)));
+        let is_recovered = self.refunds_in_force(id).any(|refund| self.refunds[&refund].recovery.is_some());
+        if requested.is_none() && !is_only_debt && is_recovered && self.rule_level >= level::WITHDRAWALS {
+            self.whole_refunds.insert(RefundId(at));
+        }
         if of_debt > 0 {
             self.claims.get_mut(&id).expect("it has a debt").open -= of_debt;
             events.push(Event::DebtSet { payment: id, debt: fen(debt - of_debt) });

@@ -3,10 +3,10 @@
 use super::cancellations::may_be_done;
 use super::invoices::payee;
 use super::records::RefundRecord;
-use super::refunds::Cause;
+use super::refunds::{Cause, refundable};
 use super::{Model, RuleResult, fen};
 use ledger::rules::WithdrawRecovery;
-use ledger::{Caller, Event, FileNumber, PaymentId, Position, Refusal, Stamp};
+use ledger::{Caller, Event, FileNumber, PaymentId, Position, RefundId, Refusal, Stamp};
 
 /// An institution's claim on the area, for one bill.
 #[derive(Clone, Copy)]
@@ -92,7 +92,17 @@ impl Model {
     /// True if the institution wants nothing for a payment any more.
     pub fn is_taken_back(&self, id: PaymentId) -> bool {
         let payment = &self.payments[&id];
-        payment.reversed || payment.cancellations.iter().any(may_be_done)
+        let is_refunded = refundable(payment) == 0
+            && self.refunds_in_force(id).any(|refund| self.whole_refunds.contains(&refund));
+        payment.reversed
+            || payment.cancellations.iter().any(may_be_done)
+            || is_refunded && self.revised_bill(id).is_none()
+    }
+
+    pub(super) fn refunds_in_force(&self, id: PaymentId) -> impl Iterator<Item = RefundId> {
+        self.recent_refunds(id)
+            .into_iter()
+            .filter(|refund| !self.refunds[refund].undone && self.refunds[refund].undoes.is_none())
     }
 
     /// Lets a new revision ask for all that was withdrawn, as far as it states that much.
