@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 /// The messages that `query`, `verify`, `reconcile` and `feed` print field by field.
 const RECORDS: &str = "Person Balances Relation Payment Grant Institution Policy PolicyVersion Province Area TariffVersion Calendar \
     Offer Application Booking Hold RefundRecord Case Period Fund Obligation ClearingLine ProvincePosition Result Decision ReconcileRow \
-    FeedEvent Spendable AidPart Restore PersonKeys BillRecord";
+    FeedEvent Spendable AidPart Restore PersonKeys BillRecord BillRow RelationMoney";
 /// The parts of the catalogue whose texts stand in no source of the workspace, or not in one piece.
 const FOREIGN_PARTS: [&str; 6] = ["clap", "system", "time", "voters", "issue", "values"];
 /// Programs whose names begin a command. A command stays as it is.

@@ -149,8 +149,8 @@ async fn payees_get_what_each_month_has_moved_less_recoveries() {
     let suspend = pb::Suspend { party, reason: pb::SuspensionReason::Other.into(), file: "ZH-3".into() };
     cluster.done(cluster.acting_as(Caller::province("41")).call(suspend)).await;
     for (month, expected) in [
-        ("2026-10", ",2,6.00,6.00,0.00,6.00,0.00,4.00,ZH-1,5.00,ZH-3"),
-        ("2026-11", ",1,100.00,100.00,0.00,100.00,0.00,0.00,,0.00,ZH-3"),
+        ("2026-10", ",2,6.00,6.00,0.00,6.00,0.00,4.00,ZH-1,5.00,ZH-3,0.00"),
+        ("2026-11", ",1,100.00,100.00,0.00,100.00,0.00,0.00,,0.00,ZH-3,0.00"),
     ] {
         cluster.done(cluster.national().close_period(month)).await;
         let out = dir.path().join(month);

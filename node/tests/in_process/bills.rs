@@ -148,7 +148,7 @@ async fn each_bill_is_one_row_as_it_stands_and_a_donor_sees_and_finds_only_her_p
         rows(&patient, FATHER, Side::Beneficiary, "").await,
         [raised, r#""A" 0.00 0.00 0.00 Cancelled []"#]
     );
-    assert_eq!(rows(&patient, FATHER, Side::Beneficiary, "700").await, [raised]);
+    assert_eq!(rows(&patient, FATHER, Side::Beneficiary, "700.00").await, [raised]);
     let bill = fixture.reader("province/41").bill(HOSPITAL, "B").await.expect("a bill").value;
     assert!(bill.obstacles.iter().any(|obstacle| obstacle.reason() == Reason::QuotaUsedUp), "{bill:?}");
 
