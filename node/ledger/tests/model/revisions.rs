@@ -128,7 +128,7 @@ impl Model {
             self.last_payment(key).and_then(|last| self.claims.get(&last)).map_or(0, |claim| claim.open);
         let recovered = self.deducted(key) + claimed;
         match self.aid(self.last_payment(key)) {
-            0 => recovered.min(self.revisions[&key].0.amount.get()),
+            0 => self.revisions.get(&key).map_or(recovered, |(last, _)| recovered.min(last.amount.get())),
             net => net + recovered,
         }
     }
