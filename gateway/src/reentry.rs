@@ -210,6 +210,12 @@ fn first_aid(payment: &Payment) -> i64 {
     payment.legs.iter().map(|leg| fen(&leg.amount)).sum()
 }
 
+/// What the agency has recovered of it, in fen.
+fn recovered_aid(payment: &Payment) -> i64 {
+    let recoveries = payment.refunds.iter().filter(|refund| refund.recovered_by.is_some() && !refund.undone);
+    recoveries.flat_map(|refund| &refund.legs).map(|part| fen(&part.amount)).sum()
+}
+
 /// The ledger's aid in the till's books, by the rows of a bill. Its settlement may be from before the file.
 fn aid_at_till(rows: &[&TillRow], payment: Option<&Payment>) -> i64 {
     let paid = payment.map(first_aid);
@@ -345,8 +351,9 @@ async fn conclude(
     let other_payment = if is_misnamed { doubt::misnamed_payment(client, rows).await? } else { None };
     let legs = payment.iter().chain(&other_payment).flat_map(|payment| &payment.legs);
     let paid = legs.map(|leg| fen(&leg.amount) - fen(&leg.refunded)).sum();
-    let is_outdated =
-        till != paid && payment.as_ref().is_some_and(|payment| doubt::has_gone_on(payment, rows));
+    // A till never learns of a recovery, unless that has taken back what the ledger paid too much.
+    let differs = till != paid && till != paid + payment.as_ref().map_or(0, recovered_aid);
+    let is_outdated = differs && payment.as_ref().is_some_and(|payment| doubt::has_gone_on(payment, rows));
     let doubt = doubt.or(is_outdated.then_some(Doubt::Reversed));
 
     let hold =
@@ -359,7 +366,7 @@ async fn conclude(
     // A cancelled bill moves no money. But the sums of its days would keep its aid, and a reversal would bring it back unpaid.
     let is_missing = payment.is_none() && has_valid_settlement(rows);
     let is_unguarded = is_missing && !ledger.bill(&ids::bill(row.bill().1)).await?.may_be_lost;
-    Ok((till != paid || doubt.is_some() || is_missing).then(|| Difference {
+    Ok((differs || doubt.is_some() || is_missing).then(|| Difference {
         institution: row.institution.clone(),
         setl_id: row.bill().1.to_owned(),
         till,
