@@ -352,3 +352,13 @@ pub const REVISION_REASONS: u16 = 10;
 
 /// The end of a relation notes how much of its quota returns late (rule `quota-money`).
 pub const RELATION_MONEY: u16 = 10;
+
+/// Programs report that they have repeated their work after a restore, and gateways that sums agree (rules `restore-programs`
+/// and `restore-sums`).
+pub const CHECKLISTS: u16 = 10;
+
+/// A cancellation that is unanswered again claims no money that was spent meanwhile (rule `retention-unanswered`).
+pub const CLAIMS_NEED_MONEY: u16 = 10;
+
+/// Nodes take a gift from a member of staff only through a desk, which has the approver.
+pub const GIFTS_AT_DESKS: u16 = 10;

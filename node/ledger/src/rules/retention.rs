@@ -84,12 +84,23 @@ pub(super) fn follow_cancellations(state: &mut State, payment: PaymentNo) {
     let unanswered = record.awaits_platform();
     let now = state.now;
     for owner in retainers(state, refund) {
+        let is_part = |retention: &Retention| retention.refund == refund && retention.is_in_force(now);
+        let mut parts = state.persons[owner].retentions(now).filter(|retention| is_part(retention));
+        // While a cancellation was confirmed, its money may have been spent. It must not claim that of another one.
+        let may_claim = state.rule_level() < level::CLAIMS_NEED_MONEY
+            || parts.all(|part| part.unanswered || is_there(state, owner, part));
+        drop(parts);
         state.change_retentions(owner, |retentions| {
-            let is_part =
-                |retention: &&mut Retention| retention.refund == refund && retention.is_in_force(now);
-            retentions.iter_mut().filter(is_part).for_each(|retention| retention.unanswered = unanswered);
+            let parts = retentions.iter_mut().filter(|retention| is_part(retention));
+            parts.for_each(|retention| retention.unanswered = unanswered && may_claim);
         });
     }
+}
+
+/// True if all money of a retention is still there, beside that which unanswered cancellations claim.
+fn is_there(state: &State, owner: PersonNo, retention: &Retention) -> bool {
+    retention.in_account <= state.persons[owner].balance_for(None, state.now)
+        && retention.relation.is_none_or(|relation| retention.in_quota <= state.quota_for(relation, None))
 }
 
 /// Follows retained money from a quota to the donor's account, after so much of the quota was `released`. Retained

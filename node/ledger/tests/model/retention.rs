@@ -134,10 +134,18 @@ impl Model {
         let payment = &self.payments[&id];
         let unanswered = is_in_doubt(payment);
         if let Some(refund) = payment.cancelled_by {
-            self.change_retained(refund, |retained| {
-                retained.unanswered = unanswered;
-                true
-            });
+            let now = self.now;
+            for (person, ..) in self.receivers(refund) {
+                let is_there = |part: &Retained| {
+                    part.in_account <= self.usable(person, None)
+                        && part.relation.is_none_or(|id| part.in_quota <= self.usable_quota(id, None))
+                };
+                let lacks = |part: &Retained| part.refund == refund && !part.unanswered && !is_there(part);
+                let claims = unanswered && !(self.rule_level >= 10 && self.retained(person).any(lacks));
+                let all = self.insured_mut(person).life.retained.iter_mut();
+                all.filter(|part| part.refund == refund && part.counts(now))
+                    .for_each(|part| part.unanswered = claims);
+            }
         }
     }
 
