@@ -5,6 +5,7 @@ use crate::folder::LockedFile;
 use crate::nodes::{NodeResult, next_message, try_each_node};
 use node::offline::backup::{BackupFolder, archive_name};
 use node::state::backup::{self, ArchiveHead, ArchiveWriter};
+use node::state::batch::Batch;
 use operator::connect::{Connection, Nodes};
 use operator::show;
 use proto::v1;
@@ -109,6 +110,7 @@ async fn log_from(
     let info = info_of(node, expected).await?;
     let folder = BackupFolder::list(out)?;
     let cluster = info.cluster.clone();
+    check_same_history(node, &folder, &cluster).await?;
     let archived = folder.archived_until(&cluster).ok_or_else(|| {
         let place = out.display();
         CliError::usage(tr!(
@@ -125,6 +127,48 @@ async fn log_from(
     result
 }
 
+/// Fails if a node's log lacks the last entry that a folder has. Files of both histories would not restore together.
+pub(crate) async fn check_same_history(
+    node: &Connection,
+    folder: &BackupFolder,
+    cluster: &str,
+) -> Result<(), Error> {
+    let mut archives = Vec::from_iter(folder.archives.iter().filter(|(_, head)| head.cluster == cluster));
+    archives.sort_by_key(|(_, head)| head.until);
+    let backups =
+        folder.backups.iter().filter(|(_, head)| head.cluster == cluster).map(|(_, head)| head.index);
+    let Some(newest) = backups.chain(archives.last().map(|(_, head)| head.until)).max() else {
+        return Ok(());
+    };
+    // An archive may be empty. A damaged one is found and replaced by the checks of the service.
+    let last_entry = archives.iter().rev().find_map(|(path, _)| {
+        let mut last = None;
+        let visit = |index, bytes: &[u8]| {
+            last = Some(Batch::from_bytes(bytes.to_vec().into()).mark(index));
+            Ok(())
+        };
+        backup::read_archive(path, visit).ok().and(last)
+    });
+    let request = v1::ReadLogRequest { from: newest + 1, last_entry: last_entry.unwrap_or_default() };
+    let (first, _) = read_log(node, request).await?;
+    if first.until < newest {
+        let what = tr!("its log ends at index {}, and the folder has index {}", first.until, newest);
+        return Err(Error::other_history(node, what));
+    }
+    Ok(())
+}
+
+/// Returns the first message, which describes the range, and the stream of the entries.
+async fn read_log(
+    node: &Connection,
+    request: v1::ReadLogRequest,
+) -> Result<(v1::ReadLogResponse, tonic::Streaming<v1::ReadLogResponse>), Error> {
+    let response = node.cluster().read_log(request).await;
+    let mut responses = response.map_err(|status| Error::from_status(&status, node))?.into_inner();
+    let first = next_message(&mut responses, node).await?.ok_or_else(|| Error::no_answer(node))?;
+    Ok((first, responses))
+}
+
 /// Archives the log entries of one node in a range. Returns none if there are none.
 async fn archive(
     node: &Connection,
@@ -133,9 +177,7 @@ async fn archive(
     range: RangeInclusive<u64>,
 ) -> Result<Option<(PathBuf, ArchiveHead)>, Error> {
     let (from, last) = range.into_inner();
-    let response = node.cluster().read_log(v1::ReadLogRequest { from }).await;
-    let mut responses = response.map_err(|status| Error::from_status(&status, node))?.into_inner();
-    let first = next_message(&mut responses, node).await?.ok_or_else(|| Error::no_answer(node))?;
+    let (first, mut responses) = read_log(node, v1::ReadLogRequest { from, ..Default::default() }).await?;
     let v1::ServerInfoResponse { cluster, version: program, .. } = info;
     let (until, digest) =
         if last < first.until { (last, String::new()) } else { (first.until, first.digest) };

@@ -15,6 +15,8 @@ pub enum Error {
     Node(CliError),
     /// A node no longer has the wanted log entries. If none has, only a new backup lets the archive go on.
     LogCompacted(CliError),
+    /// A node lacks entries that the folder has. Unless it only lags, nothing more may be stored.
+    OtherHistory(CliError),
     /// The folder has no backup that the log could continue.
     NoBackup(PathBuf),
     /// A backup or an archive is damaged, or cannot be read.
@@ -29,8 +31,19 @@ impl Error {
         let error = status_error(status, &node.address, "backup");
         match proto::status::reason_of(status) {
             Some(Reason::IndexCompacted) => Error::LogCompacted(error),
+            Some(Reason::IndexInFuture) => Error::other_history(
+                node,
+                tr!("its log has another entry in the place of the last archived one"),
+            ),
             _ => Error::Node(error),
         }
+    }
+
+    pub(crate) fn other_history(node: &Connection, cause: String) -> Error {
+        let message = tr!("the node at {address} lacks log entries that the backups have", node.address);
+        Error::OtherHistory(CliError::new(Exit::Differs, message).because(cause).next(tr!(
+            "gongji status; if the disk of the only voter was reverted, stop all nodes, and restore from this folder: docs/restore.md"
+        )))
     }
 
     pub(crate) fn no_answer(node: &Connection) -> Error {
@@ -61,7 +74,7 @@ impl From<CliError> for Error {
 impl From<Error> for CliError {
     fn from(error: Error) -> CliError {
         match error {
-            Error::Node(error) | Error::Other(error) => error,
+            Error::Node(error) | Error::OtherHistory(error) | Error::Other(error) => error,
             Error::LogCompacted(error) => CliError { exit: Exit::NotFound.code(), ..error }
                 .next(tr!("gongji backup save into the same folder: the archive goes on behind that backup")),
             Error::NoBackup(folder) => {

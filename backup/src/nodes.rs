@@ -54,7 +54,7 @@ pub(crate) async fn try_each_node<T>(
             Ok::<_, Error>(NodeResult { value: request(&connection).await?, freshness })
         };
         match attempt.await {
-            Err(error @ (Error::Node(_) | Error::LogCompacted(_))) => {
+            Err(error @ (Error::Node(_) | Error::LogCompacted(_) | Error::OtherHistory(_))) => {
                 show::warning(error.summary());
                 last_error = Some(error);
             }

@@ -8,6 +8,7 @@ use ledger::Stamp;
 use node::offline::backup::{BackupFolder, Restore};
 use node::state::backup::BackupHead;
 use operator::fault::from_fault;
+use operator::show;
 use runtime::CliError;
 use std::path::{Path, PathBuf};
 
@@ -61,6 +62,27 @@ pub(crate) fn prune(out: &Path, retention: &Retention) -> Result<(), CliError> {
             });
         }
     }
+}
+
+/// Says why the oldest full backup stays. Warns if only a missing test restore keeps it.
+pub(crate) fn explain_kept(out: &Path, retention: &Retention) -> Result<(), CliError> {
+    let folder = BackupFolder::list(out).map_err(from_fault)?;
+    let is_full = |head: &&BackupHead| head.cluster == retention.cluster && head.base.is_none();
+    let full: Vec<&BackupHead> = folder.backups.iter().map(|(_, head)| head).filter(is_full).collect();
+    let Some(oldest) = full.first() else { return Ok(()) };
+    let since = show::format_stamp(Stamp(oldest.written));
+    let needed = folder.full_backup_before(&retention.cluster, retention.keep_from);
+    if needed.is_some_and(|(_, head)| head.index > oldest.index && Some(head.index) > retention.tested) {
+        show::warning(tr!(
+            "{} full backups since {} are kept, more than --keep asks for, because the later ones have not passed a test restore: gongji backup test --out {} --scratch DIR",
+            full.len(),
+            since,
+            out.display()
+        ));
+    } else {
+        show::line(tr!("full backups that are kept for --keep: {}, since {}", full.len(), since));
+    }
+    Ok(())
 }
 
 impl Retention {

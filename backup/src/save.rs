@@ -1,6 +1,7 @@
 //! `gongji backup save`: takes a full backup from a node, or the changes since one.
 
 use crate::Error;
+use crate::archive::check_same_history;
 use crate::folder::{LockedFile, quarantine, touch};
 use crate::inspect::describe;
 use crate::nodes::{NodeResult, next_message, try_each_node};
@@ -70,6 +71,10 @@ pub(crate) async fn store(nodes: &Nodes, out: &Path, changes: bool) -> Result<Sa
             .into());
     }
     let save = async |node: &Connection| {
+        if matches!(target, Target::Folder(_)) {
+            let cluster = node.server_info("backup").await.map_err(Error::Node)?.cluster;
+            check_same_history(node, &BackupFolder::list(out)?, &cluster).await?;
+        }
         let base = if changes { newest_whole_backup(node, out).await? } else { None };
         match base {
             Some((base, index)) => save_changes(node, &target, &base, index).await,

@@ -6,7 +6,7 @@
 
 use crate::folder::check_exists;
 use crate::nodes::try_each_node;
-use crate::prune::{Retention, prune, remove_remains};
+use crate::prune::{Retention, explain_kept, prune, remove_remains};
 use crate::replaced::{schedule_path, successor};
 use crate::save;
 use crate::schedule::{DAY_MS, Folder, Schedule, Step};
@@ -95,6 +95,9 @@ impl Service<'_> {
         // Neither failure keeps the other steps from running.
         let pruned = self.prune().await;
         let archived = self.archive(Vec::new()).await;
+        if matches!(archived, Err(Error::OtherHistory(_))) {
+            return archived;
+        }
 
         let is_full_lost = match schedule.full_index {
             Some(index) => self.full_backup(index)?.is_none(),
@@ -155,7 +158,10 @@ impl Service<'_> {
             tested: Tested::read(&self.args.out, &self.cluster).passed,
         };
         let out = self.args.out.clone();
-        self.while_archiving(blocking(move || prune(&out, &retention))).await
+        self.while_archiving(blocking(move || {
+            prune(&out, &retention).and_then(|()| explain_kept(&out, &retention))
+        }))
+        .await
     }
 
     /// Lets the folder restore up to now.

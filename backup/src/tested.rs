@@ -46,7 +46,7 @@ impl Tested {
 }
 
 /// Tests the last full backup that the service has taken, unless it has passed already.
-pub fn test(out: &Path) -> Result<(), CliError> {
+pub fn test(out: &Path, scratch: Option<&Path>) -> Result<(), CliError> {
     check_exists(out)?;
     let _lock = PartialFile::create(out.join("test.lock"))?;
     let schedule = |head: &BackupHead| Schedule::read(&schedule_path(out, &head.cluster));
@@ -68,7 +68,7 @@ pub fn test(out: &Path) -> Result<(), CliError> {
 
     let file = Tested::path(out, &head.cluster);
     let plan = RestorePlan { path, until: head.index, backup: head, archives: Vec::new() };
-    let result = test_restore(&plan, None, &tr!("--out with a folder on a disk that has room"));
+    let result = test_restore(&plan, scratch);
     let tested = match result {
         Ok(()) => Tested { passed: Some(plan.until), has_failed: false },
         Err(_) => Tested { has_failed: true, ..tested },

@@ -5,6 +5,7 @@ use crate::choice::{Choice, no_intact_backup};
 use crate::folder::scratch_parents;
 use crate::inspect::describe;
 use crate::integrity::{check_heads, named_files};
+use files::{folder_of, io_error};
 use node::offline::audit::AuditProgress;
 use node::offline::backup::{BackupFolder, RestorePlan, rebuild};
 use operator::audit;
@@ -13,13 +14,19 @@ use operator::show;
 use operator::temp_dir::TempDir;
 use runtime::{CliError, Exit};
 use std::collections::BTreeSet;
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
+
+/// The bytes that a restore writes for each byte of its files: about four, and a margin.
+const RESTORED_PER_BACKUP_BYTE: u64 = 5;
+/// The room that the files of an empty state take, at most.
+const EMPTY_STATE_BYTES: u64 = 4 << 20;
 
 /// Restores the chosen backup as a test. Of a folder, that is the newest one of each cluster.
 pub fn verify(choice: &Choice, scratch: Option<&Path>) -> Result<(), CliError> {
     let verify = |choice: &Choice| {
         let plan = choice.source()?;
-        test_restore(&plan, scratch, &tr!("--scratch with a folder on a disk")).map(|()| plan)
+        test_restore(&plan, scratch).map(|()| plan)
     };
     if !choice.from.is_dir() || choice.until.is_some() {
         return verify(choice).map(drop);
@@ -50,14 +57,12 @@ pub fn verify(choice: &Choice, scratch: Option<&Path>) -> Result<(), CliError> {
     check_heads(&choice.from, &folder, None)
 }
 
-/// Restores into a temporary folder, and audits the ledger. `without_room` is the next step if there is no place for that.
-pub(crate) fn test_restore(
-    plan: &RestorePlan,
-    scratch: Option<&Path>,
-    without_room: &str,
-) -> Result<(), CliError> {
+/// Restores into a temporary folder, and audits the ledger.
+pub(crate) fn test_restore(plan: &RestorePlan, scratch: Option<&Path>) -> Result<(), CliError> {
+    let without_room = &tr!("--scratch with a folder on a disk that has room");
     let parents = scratch.map_or_else(|| scratch_parents(&plan.path), |parent| vec![parent.into()]);
     let scratch = TempDir::new(SCRATCH_NAME, &parents).map_err(|error| error.next(without_room))?;
+    check_room(plan, scratch.path()).map_err(|error| error.next(without_room))?;
     let state = rebuild(plan, scratch.path()).map_err(from_fault)?;
     let report = node::offline::audit::audit(&state, plan.backup.node, &AuditProgress::default());
     state.close();
@@ -71,6 +76,32 @@ pub(crate) fn test_restore(
         return Ok(());
     }
     Err(CliError::new(Exit::Differs, tr!("the audit of the backup has findings")).next("gongji audit"))
+}
+
+/// Refuses a test restore that could fill its disk. On the disk of the backups, it also leaves room for the next full one.
+fn check_room(plan: &RestorePlan, scratch: &Path) -> Result<(), CliError> {
+    let folder = BackupFolder::list(folder_of(&plan.path)).map_err(from_fault)?;
+    let base = folder.backups.iter().find(|(_, head)| head.is_base_of(&plan.backup)).map(|(path, _)| path);
+    let mut bytes = 0;
+    for path in [&plan.path].into_iter().chain(base).chain(plan.archives.iter().map(|(path, _)| path)) {
+        bytes += path.metadata().map_err(|error| io_error("read", path, &error))?.len();
+    }
+    let device = |path: &Path| path.metadata().ok().map(|metadata| metadata.dev());
+    let shares_disk = device(scratch) == device(&plan.path);
+    let needed = bytes * (RESTORED_PER_BACKUP_BYTE + u64::from(shares_disk)) + EMPTY_STATE_BYTES;
+    let disk = rustix::fs::statvfs(scratch).map_err(|error| io_error("read", scratch, &error.into()))?;
+    let free = disk.f_bavail * disk.f_frsize;
+    if free >= needed {
+        return Ok(());
+    }
+    let place = folder_of(scratch).display();
+    let message = tr!(
+        "a test restore needs {} MiB in {}, and {} MiB are free",
+        needed.div_ceil(1 << 20),
+        place,
+        free >> 20
+    );
+    Err(CliError::new(Exit::InputOutput, message))
 }
 
 /// Names the backups of a folder that these plans have not read.

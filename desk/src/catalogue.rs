@@ -130,8 +130,16 @@ mod tests {
     fn staff_can_do_at_the_desk_whatever_their_certificates_allow() {
         let rights = include_str!("../../docs/rights.md");
         let is_of_programs = |name: &str| {
-            ["revise_bill", "report_export", "set_person_keys", "report_caught_up", "report_lost_bill"]
-                .contains(&name)
+            [
+                "revise_bill",
+                "report_export",
+                "set_person_keys",
+                "report_caught_up",
+                "report_lost_bill",
+                "report_repeated",
+                "report_sums",
+            ]
+            .contains(&name)
         };
         for verb in VERBS.iter().filter(|verb| !verb.is_deprecated && !is_of_programs(&verb.name)) {
             let name = &verb.name;

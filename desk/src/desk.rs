@@ -68,12 +68,12 @@ impl Desk {
         console_files: Option<PathBuf>,
     ) -> Result<Desk, CliError> {
         let mut credentials = Credentials::read(settings)?;
-        runtime::require_owner(&settings.data_dir)?;
+        runtime::require_own_disk(&settings.data_dir)?;
         let store = Store::open(&settings.data_dir, settings.office)?;
         store.merge_revocations(&mut credentials.revoked)?;
         Ok(Desk {
             settings: settings.clone(),
-            workflow: Arc::new(Workflow::new(client.clone(), store, settings.approve_gifts_above)),
+            workflow: Arc::new(Workflow::new(client.clone(), store, settings)),
             client,
             downloads: Downloads::new(&settings.data_dir),
             payees: KnownPayees::default(),
@@ -88,6 +88,15 @@ impl Desk {
             requests: counters("status", STATUS_CLASSES.map(|class| (class, 0))),
             sign_in_failures: counters("reason", SignInFailure::NAMES.map(|name| (name, 0))),
         })
+    }
+
+    /// Makes an empty store, unless the folder has had one.
+    ///
+    /// # Errors
+    /// The folder cannot be used.
+    pub fn create_store(settings: &Settings) -> Result<(), CliError> {
+        runtime::require_own_disk(&settings.data_dir)?;
+        Store::create(&settings.data_dir)
     }
 
     /// Checks the files that the settings name, and the certificates for the ledger, if it needs any. Returns warnings.

@@ -86,6 +86,7 @@ pub fn parse(maker: &Clerk, typed: Typed) -> Result<Item> {
         concern: None,
         particulars: None,
         application: None,
+        lost_at: None,
     })
 }
 
@@ -184,7 +185,7 @@ fn belong_together(steps: &[Checked]) -> bool {
 impl Checked {
     fn to_step(&self) -> Step {
         let transaction = JsonCodec::of("Transaction").write_short(&self.message);
-        Step { transaction, forecast: None, promise: None, request_id: None, result: None }
+        Step { transaction, forecast: None, promise: None, request_id: None, result: None, lost_result: None }
     }
 }
 

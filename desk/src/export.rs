@@ -169,6 +169,7 @@ fn outcome(item: &Item, step: &Step) -> &'static str {
         (_, Some(_)) => "已办理 done",
         (State::Done | State::PartlyDone | State::Refused, None) => "未能办理 refused",
         (State::Draft | State::Waiting, None) => "待复核 waiting",
+        (State::Lost, None) => "账本恢复后待重发 lost",
         (State::Unknown, None) => "结果未知 unknown",
         (State::Rejected, None) => "已退回 rejected",
         (State::Withdrawn, None) => "已撤回 withdrawn",

@@ -86,7 +86,9 @@ async fn recent_items(
 ) -> Result<Vec<Item>> {
     let items = history::items_about(maker, store, person, Some(SystemTime::now() - WINDOW)).await?;
     let mut items = funding::with_answers(client, store, items).await?;
-    items.retain(|item| matches!(item.state, State::Waiting | State::Unknown | State::Applied | State::Done));
+    items.retain(|item| {
+        matches!(item.state, State::Waiting | State::Unknown | State::Applied | State::Done | State::Lost)
+    });
     Ok(items)
 }
 

@@ -6,9 +6,11 @@
 //!   └──────────┴──► withdrawn, outdated, rejected
 //! ```
 //!
+//! After a restore of the ledger, an item that was done may be `lost`, and is then `unknown` again.
+//!
 //! These types are also the format of the store. A new field needs a default.
 
-use crate::results::is_refusal;
+use crate::results::{self, is_refusal};
 use crate::staff::{Clerk, Role, staff_name};
 use crate::versions::{self, Replacement, Setting};
 use client::trust::{Name, Office};
@@ -26,6 +28,9 @@ use wire::json::JsonCodec;
 const DRAFT_LIFETIME: Duration = Duration::from_secs(3_600);
 /// The time within which an item must be approved.
 const WAITING_LIFETIME: Duration = Duration::from_secs(7 * 86_400);
+
+/// The search term of the items that a restore of the ledger has undone.
+pub const LOST: &str = "lost in a restore";
 
 /// The id of an item: a UUIDv7, so that ids are in the order of time.
 pub type ItemId = Uuid;
@@ -48,6 +53,8 @@ pub enum State {
     Rejected,
     Withdrawn,
     Outdated,
+    /// A restore of the ledger has undone it, and the desk has not sent it again yet.
+    Lost,
 }
 
 /// The reason why an item is outdated.
@@ -114,6 +121,9 @@ pub struct Step {
     pub request_id: Option<String>,
     /// The final result.
     pub result: Option<Value>,
+    /// The result that a restore of the ledger has undone.
+    #[serde(default)]
+    pub lost_result: Option<Value>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -163,6 +173,9 @@ pub struct Item {
     /// Its application for quota, once the province's book has answered that or it has lapsed.
     #[serde(default)]
     pub application: Option<Value>,
+    /// The time at which the desk has found that a restore of the ledger has undone it.
+    #[serde(default)]
+    pub lost_at: Option<SystemTime>,
 }
 
 impl State {
@@ -192,6 +205,7 @@ impl State {
             State::Rejected => "rejected",
             State::Withdrawn => "withdrawn",
             State::Outdated => "outdated",
+            State::Lost => "lost",
         }
     }
 }
@@ -219,9 +233,8 @@ impl Step {
 
     /// The id of its decision.
     pub fn decision(&self) -> Option<String> {
-        let result = self.result.as_ref()?;
-        let index = result["index"].as_str().filter(|index| *index != "0")?;
-        Some(format!("{index}-{}", result["place"].as_u64().unwrap_or_default()))
+        let (index, place) = results::position(self.result.as_ref()?)?;
+        Some(format!("{index}-{place}"))
     }
 
     /// The yuan that it recovers.
@@ -245,7 +258,7 @@ impl Step {
 impl Item {
     /// True while it waits, or the desk is sending it. Meanwhile no other item may have one of its subjects.
     pub fn is_open(&self) -> bool {
-        self.state == State::Waiting || self.is_being_sent()
+        matches!(self.state, State::Waiting | State::Lost) || self.is_being_sent()
     }
 
     pub fn is_being_sent(&self) -> bool {
@@ -301,6 +314,7 @@ impl Item {
         let paid_month = self.month.as_ref().filter(|_| pays).map(|month| format!("paid {month}"));
         let codes = named.chain(paid).filter_map(Value::as_str).map(str::to_owned);
         let texts = self.note.iter().chain(self.references.values()).cloned().chain(codes).chain(paid_month);
+        let texts = texts.chain(self.lost_at.map(|_| LOST.to_owned()));
         texts.chain(self.persons()).chain([self.id.to_string()]).map(|text| search_key(&text)).collect()
     }
 
@@ -413,6 +427,7 @@ impl Item {
             "checker": check.map(|check| &check.checker),
             "checked_at": check.map(|check| rfc_3339(check.at)),
             "sent_at": self.released_at.map(rfc_3339),
+            "lost_at": self.lost_at.map(rfc_3339),
             "note": self.note,
             "replacement": self.replacement(),
             "masks": self.masks,
@@ -454,7 +469,7 @@ fn rfc_3339(time: SystemTime) -> String {
     prost_types::Timestamp { nanos: 0, ..time.into() }.to_string()
 }
 
-mod as_text {
+pub mod as_text {
     use serde::de::Error;
     use serde::{Deserialize, Deserializer, Serializer};
     use std::fmt::Display;

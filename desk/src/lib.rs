@@ -10,6 +10,7 @@
 //! * `catalogue` describes the verbs of the shared form, and `gifts` finds the gifts that need a second person, in the
 //!   `history` of their parties.
 //! * `store` keeps items on disk, and `delivery` sends each one to the ledger until its outcome is known.
+//! * `repetition` sends the items again that a restore of the ledger has undone, and `loss` finds them.
 //! * `statement` and `export` write files, which `download` sends.
 //! * `monitor` has the metrics and the health checks.
 //!
@@ -33,10 +34,12 @@ mod history;
 mod identity_number;
 mod item;
 pub mod key_check;
+mod loss;
 #[cfg(test)]
 mod manual;
 mod monitor;
 mod particulars;
+mod repetition;
 mod restored;
 mod results;
 mod routes;

@@ -62,6 +62,12 @@ pub fn skipped(verb: &str) -> Value {
     })
 }
 
+/// The log index of a result in JSON, and its place in that entry. None if it has not entered the log.
+pub fn position(result: &Value) -> Option<(u64, u64)> {
+    let index = result["index"].as_str()?.parse().ok().filter(|index| *index != 0)?;
+    Some((index, result["place"].as_u64().unwrap_or_default()))
+}
+
 /// True for a result in JSON whose transaction was refused.
 pub fn is_refusal(result: &Value) -> bool {
     result["outcome"] == pb::Outcome::Refused.as_str_name()

@@ -61,6 +61,7 @@ impl Desk {
             () = stop => {}
             () = self.accept(listener, &shutdown) => {}
             () = self.workflow.clone().keep_up(self.settings.keep_items) => {}
+            () = self.workflow.repetition.keep_up(&self.workflow) => {}
             () = monitor => {}
         }
         _ = timeout(STOP_TIMEOUT, shutdown.shutdown()).await;

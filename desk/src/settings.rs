@@ -1,5 +1,6 @@
 //! Settings of the desk: a TOML file.
 
+use crate::item::ItemId;
 use crate::staff::{Clerk, Role};
 use axum::http::HeaderName;
 use client::Yuan;
@@ -45,6 +46,8 @@ pub struct Settings {
     pub(crate) tls_key_file: PathBuf,
     /// The time for which finished items are kept.
     pub(crate) keep_items: Duration,
+    /// The items that are not sent again after a restore of the ledger.
+    pub(crate) not_repeated: BTreeSet<ItemId>,
     pub(crate) max_connections: u32,
     /// The sum of recent gifts above which a second person must approve.
     pub(crate) approve_gifts_above: Yuan,
@@ -84,6 +87,8 @@ struct Written {
     tls_cert_file: PathBuf,
     tls_key_file: PathBuf,
     keep_items: Option<Spanned<String>>,
+    #[serde(default)]
+    not_repeated: Vec<ItemName>,
     max_connections: Option<Spanned<u32>>,
     approve_gifts_above: Option<Spanned<String>>,
     certificates: Option<AuthorityFiles>,
@@ -95,6 +100,9 @@ struct Written {
     #[serde(default)]
     staff: BTreeMap<Spanned<String>, WrittenClerk>,
 }
+
+#[derive(Deserialize)]
+struct ItemName(#[serde(with = "crate::item::as_text")] ItemId);
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -162,6 +170,7 @@ impl Settings {
             ("office", self.office != new.office),
             ("data_dir", self.data_dir != new.data_dir),
             ("person_key_file", self.person_key_file != new.person_key_file),
+            ("not_repeated", self.not_repeated != new.not_repeated),
             ("keep_items", self.keep_items != new.keep_items),
             ("max_connections", self.max_connections != new.max_connections),
             ("approve_gifts_above", self.approve_gifts_above != new.approve_gifts_above),
@@ -198,6 +207,7 @@ impl Checker {
             data_dir: written.data_dir,
             tls_cert_file: written.tls_cert_file,
             tls_key_file: written.tls_key_file,
+            not_repeated: written.not_repeated.into_iter().map(|ItemName(id)| id).collect(),
             keep_items: self.keep_items(written.keep_items)?,
             max_connections: self.max_connections(written.max_connections)?,
             approve_gifts_above: self.approve_gifts_above(written.approve_gifts_above)?,

@@ -29,6 +29,7 @@ type OpenItems = BTreeMap<ItemId, Arc<Item>>;
 pub struct Store {
     folder: PathBuf,
     office: Office,
+    name: String,
     /// None after an error. The database refuses all work after one, such as a full disk, until it is opened again.
     file: Mutex<Option<ItemFile>>,
     open: watch::Sender<OpenItems>,
@@ -43,29 +44,30 @@ pub struct Updated {
 }
 
 impl Store {
+    /// Makes an empty store, unless the folder has had one.
+    pub fn create(folder: &Path) -> std::result::Result<(), CliError> {
+        ItemFile::create(folder).map_err(|error| unusable(folder, error))
+    }
+
     pub fn open(folder: &Path, office: Office) -> std::result::Result<Arc<Store>, CliError> {
-        let store = Store {
+        let mut store = Store {
             folder: folder.to_owned(),
             office,
+            name: String::new(),
             file: Mutex::default(),
             open: watch::Sender::default(),
             is_up: AtomicBool::new(true),
             errors: AtomicU64::new(0),
         };
-        let file = store.open_file().map_err(|error| {
-            let next = if error.is::<database::Lost>() {
-                tr!(
-                    "put back its backup; if there is none, move the whole folder away to begin without items"
-                )
-            } else {
-                tr!("give each desk a data_dir of its own, in which its user may write")
-            };
-            CliError::new(Exit::InputOutput, tr!("cannot use {}", folder.join(FILE_NAME).display()))
-                .because(error)
-                .next(next)
-        })?;
+        let file = store.open_file().map_err(|error| unusable(folder, error))?;
+        store.name = file.name().map_err(|error| unusable(folder, error))?;
         *store.file.lock() = Some(file);
         Ok(Arc::new(store))
+    }
+
+    /// The name by which the ledger tells this desk from others of its office.
+    pub fn name(&self) -> String {
+        self.name.clone()
     }
 
     /// Stores revoked certificates, and adds those that were stored before. It blocks.
@@ -75,11 +77,7 @@ impl Store {
             .take()
             .map_or_else(|| self.open_file(), Ok)
             .and_then(|file| file.merge_revocations(revoked).map(|()| file));
-        let failed = |error| {
-            CliError::new(Exit::InputOutput, tr!("cannot use {}", self.folder.join(FILE_NAME).display()))
-                .because(error)
-        };
-        *slot = Some(merged.map_err(failed)?);
+        *slot = Some(merged.map_err(|error| unusable(&self.folder, error))?);
         Ok(())
     }
 
@@ -168,10 +166,19 @@ impl Store {
     }
 
     /// All items of a search that finds few.
-    pub async fn search_all(self: &Arc<Self>, mut search: Search) -> Result<Vec<Item>> {
+    pub async fn search_all(self: &Arc<Self>, search: Search) -> Result<Vec<Item>> {
+        self.find_all(search, |_| true).await
+    }
+
+    /// All items of a search that pass a test, which few do.
+    pub async fn find_all(
+        self: &Arc<Self>,
+        mut search: Search,
+        is_wanted: impl Fn(&Item) -> bool + Clone + Send + 'static,
+    ) -> Result<Vec<Item>> {
         let mut items = Vec::new();
         loop {
-            let page = self.search(search.clone(), |_| true).await?;
+            let page = self.search(search.clone(), is_wanted.clone()).await?;
             items.extend(page.items);
             search.before = page.next;
             if page.next.is_none() {
@@ -211,4 +218,23 @@ impl Store {
     pub fn error_count(&self) -> u64 {
         self.errors.load(Ordering::Relaxed)
     }
+}
+
+fn unusable(folder: &Path, cause: Box<dyn std::error::Error + Send + Sync>) -> CliError {
+    let (exit, next) = if cause.is::<database::NoStore>() {
+        (
+            Exit::WrongCluster,
+            tr!("mount its disk, or put back its backup; if this desk was never started before, add --new"),
+        )
+    } else if cause.is::<database::Lost>() {
+        (
+            Exit::InputOutput,
+            tr!(
+                "put back its backup; if there is none, move the whole folder away, and add --new to begin without items"
+            ),
+        )
+    } else {
+        (Exit::InputOutput, tr!("give each desk a data_dir of its own, in which its user may write"))
+    };
+    CliError::new(exit, tr!("cannot use {}", folder.join(FILE_NAME).display())).because(cause).next(next)
 }

@@ -5,6 +5,8 @@ use crate::delivery::Delivery;
 use crate::draft::{self, Typed};
 use crate::error::{Error, Result};
 use crate::item::{Action, Check, Concern, Item, ItemId, Outdated, State, search_key};
+use crate::repetition::Repetition;
+use crate::settings::Settings;
 use crate::staff::{Clerk, Role, staff_name};
 use crate::store::{Search, Store, Updated};
 use crate::subject_locks::SubjectLocks;
@@ -33,6 +35,7 @@ pub struct Workflow {
     client: Client,
     pub store: Arc<Store>,
     pub cards: Cards,
+    pub repetition: Repetition,
     approve_gifts_above: Yuan,
     locks: SubjectLocks,
     started_at: SystemTime,
@@ -58,13 +61,19 @@ enum Review {
 }
 
 impl Workflow {
-    pub fn new(client: Client, store: Arc<Store>, approve_gifts_above: Yuan) -> Workflow {
+    pub fn new(client: Client, store: Arc<Store>, settings: &Settings) -> Workflow {
         let outcomes = counters("outcome", State::OUTCOMES.map(|state| (state.name(), 0)));
         Workflow {
+            repetition: Repetition::new(
+                &client,
+                settings.office,
+                store.name(),
+                settings.not_repeated.clone(),
+            ),
             client,
             store,
             cards: Cards::default(),
-            approve_gifts_above,
+            approve_gifts_above: settings.approve_gifts_above,
             started_at: SystemTime::now(),
             locks: SubjectLocks::default(),
             sending: Mutex::default(),
@@ -140,7 +149,7 @@ impl Workflow {
         Ok(item)
     }
 
-    /// Finishes an unsent item from before the start if the ledger has done it, as after a restore. Returns true then.
+    /// Finishes an unsent item from before the start if the ledger has done it, as after a restore of the store. Returns true then.
     async fn catch_up(&self, item: &Item) -> Result<bool> {
         if item.made_at >= self.started_at {
             return Ok(false);
@@ -148,10 +157,7 @@ impl Workflow {
         let Some(finished) = restored::finished(&self.client.within(QUERY_DEADLINE), item).await? else {
             return Ok(false);
         };
-        let state = item.state;
-        let updated =
-            self.store.update(item.id, move |item| item.state == state, |item| *item = finished).await?;
-        self.record(&updated, None);
+        self.change(item, |item| *item = finished).await?;
         Ok(true)
     }
 
@@ -194,6 +200,7 @@ impl Workflow {
         if item.state != from || self.catch_up(&item).await? {
             return Ok(());
         }
+        self.repetition.notice(self).await?;
         let review = self.review(&item, staff).await?;
         let check = (from == State::Waiting).then(|| command.to_check());
         let change = move |item: &mut Item| match review {
@@ -222,6 +229,31 @@ impl Workflow {
             tokio::spawn(claim.deliver(Delivery::new(&self.client, updated.item, is_first)));
         }
         Ok(())
+    }
+
+    /// The client for queries about items.
+    pub fn client(&self) -> Client {
+        self.client.within(QUERY_DEADLINE)
+    }
+
+    /// Changes an item, unless its state has changed since it was read.
+    pub async fn change(&self, item: &Item, change: impl FnOnce(&mut Item) + Send + 'static) -> Result<Item> {
+        let state = item.state;
+        let updated = self.store.update(item.id, move |item| item.state == state, change).await?;
+        self.record(&updated, None);
+        Ok(updated.item)
+    }
+
+    /// Stores a lost item as `released`, sends it, and waits a while for its outcome.
+    pub async fn send_again(self: &Arc<Self>, lost: &Item, released: Item) -> Result<Item> {
+        let claim = self.claim(lost.id);
+        let item = self.change(lost, |item| *item = released).await?;
+        if let Some(claim) = claim.filter(|_| item.is_being_sent()) {
+            let is_first = true;
+            tokio::spawn(claim.deliver(Delivery::new(&self.client, item, is_first)));
+        }
+        _ = timeout(ANSWER_TIMEOUT, self.store.wait_for_outcome(lost.id)).await;
+        self.store.get(lost.id).await
     }
 
     /// Decides whether an item may go on. The caller holds the locks of its subjects.

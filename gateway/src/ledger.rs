@@ -6,7 +6,9 @@ use crate::lost_days::{LostDays, is_recent};
 use crate::message::{MoneyTransaction, SETTLEMENTS};
 use crate::payment::{Parts, fen, is_cancelled, is_outstanding, is_recovered, is_returned};
 use crate::{clock, trace};
-use client::v1::{Original, Payment, ReconcileRow, ReportLostBill, ReviseBill, Settle, TrackCancellation};
+use client::v1::{
+    Original, Payment, ReconcileRow, ReportLostBill, ReportSums, ReviseBill, Settle, TrackCancellation,
+};
 use client::{Call, Caller, Client, Outcome, Payee, Reason, Receipt, RequestId, Side, Yuan};
 use std::sync::Arc;
 use std::time::Duration;
@@ -426,6 +428,20 @@ impl LedgerClient {
     pub async fn report_lost_bill(&self, bill: String) -> Result<bool, GatewayError> {
         let result = self.client.call(ReportLostBill { bill }).send().await;
         if is_unsupported(&result) { Ok(false) } else { into_receipt(result).map(|_| true) }
+    }
+
+    /// Records whether the till's sums of some lost days agree with the platform's, unless the rules in force are older than level 10.
+    pub async fn report_sums(
+        &self,
+        days: Vec<String>,
+        classes: &str,
+        agree: bool,
+    ) -> Result<(), GatewayError> {
+        let reports = days.into_iter().map(async |day| {
+            let result = self.client.call(ReportSums { day, classes: classes.into(), agree }).send().await;
+            if is_unsupported(&result) { Ok(()) } else { into_receipt(result).map(drop) }
+        });
+        futures::future::try_join_all(reports).await.map(drop)
     }
 
     /// The name under which the ledger keeps that a message was reversed, as a void bill.

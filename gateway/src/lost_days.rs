@@ -17,7 +17,7 @@ const CATCH_UP_TIME: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 pub struct LostDays {
     lost_after: SystemTime,
     restored_at: SystemTime,
-    /// True until the institution's file is entered, and its province has entered all else that was lost.
+    /// True until the institution's sums agree, and its province has entered all else that was lost.
     pub is_catching_up: bool,
 }
 

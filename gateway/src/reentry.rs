@@ -5,10 +5,8 @@
 //! The ledger is told of each listed bill whose aid it lacks, so that gateways go on holding its cancellation.
 
 mod doubt;
-mod files;
 
 pub use doubt::Doubt;
-pub use files::omitted_bill;
 
 use crate::error::{GatewayError, is_unknown_query};
 use crate::ledger::{LedgerClient, Share};

@@ -158,7 +158,7 @@ fn one_hostile_client_slows_down_nobody_else() {
         assert!(!watches.is_empty() && refused > 0, "{} watches, {refused} refused", watches.len());
         drop(watches);
         let read = unread_calls(&clients, 1_100, async |at| {
-            ClusterClient::new(at).read_log(ReadLogRequest { from: 1 }).await
+            ClusterClient::new(at).read_log(ReadLogRequest { from: 1, ..Default::default() }).await
         });
         let (logs, refused) = target.measure_under("unread logs", read).await;
         assert!(!logs.is_empty() && refused > 0, "{} logs, {refused} refused", logs.len());

@@ -145,7 +145,10 @@ async fn fill(hung: &mut [HungConnection]) {
     loop {
         let mut has_begun = false;
         for connection in &mut *hung {
-            match connection.ask(grpc("Ledger/Feed", &FeedRequest { from_index: None })).await {
+            match connection
+                .ask(grpc("Ledger/Feed", &FeedRequest { from_index: None, ..Default::default() }))
+                .await
+            {
                 Asked::Begun => has_begun = true,
                 Asked::Refused => return,
                 Asked::Closed => {}
@@ -232,7 +235,9 @@ fn hospitals_that_read_nothing_leave_room_for_everybody_else() {
             keyrings.push(keyring);
         }
         for connection in &mut hung {
-            connection.ask(grpc("Ledger/Feed", &FeedRequest { from_index: Some(1) })).await;
+            connection
+                .ask(grpc("Ledger/Feed", &FeedRequest { from_index: Some(1), ..Default::default() }))
+                .await;
             connection.ask(get("/v1/watch?from_index=1&with_transactions=true")).await;
             connection.ask(grpc("Query/Reconcile", &reconcile)).await;
             connection.ask(get(&format!("/v1/institutions/{busy}/days/{day}"))).await;

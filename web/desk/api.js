@@ -26,7 +26,8 @@ import { get, request } from '../server.js';
  * One piece of work.
  * @typedef {Object} Item
  * @property {string} id
- * @property {'draft'|'waiting'|'unknown'|'applied'|'declined'|'done'|'refused'|'partly_done'|'rejected'|'withdrawn'|'outdated'} state
+ * @property {'draft'|'waiting'|'unknown'|'applied'|'declined'|'done'|'refused'|'partly_done'|'rejected'|'withdrawn'|'outdated'|'lost'} state
+ * @property {string} [lost_at] The time at which the desk has found that a restore of the ledger has undone it.
  * @property {boolean} needs_approval
  * @property {string} office
  * @property {Clerk} maker
@@ -115,7 +116,7 @@ export const itemOf = id => get(`/desk/items/${encodeURIComponent(id)}`).then(wi
 /** @type {(item: Item) => Promise<Item>} An unsent item with the forecasts of this moment. */
 export const forecastAgain = ({ id, steps }) => request(`/desk/items/${id}/forecast`, {}, steps.length * FORECAST_MS);
 
-/** @type {(query: string) => Promise<Item[]>} Lists items: `list=inbox`, `list=mine`, `list=person&id=ID` or `list=open&month=2026-10`. */
+/** @type {(query: string) => Promise<Item[]>} Lists items: `list=inbox`, `list=lost`, `list=mine`, `list=person&id=ID` or `list=open&month=2026-10`. */
 export const itemsOf = async query => (await get(`/desk/items?${query}`)).items.map(withMasks);
 
 /** @typedef {{term?: string, clerk?: string, from?: number, until?: number, before?: string}} Filter Times are in seconds. */

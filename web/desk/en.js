@@ -191,6 +191,7 @@ export const en = {
   stage: {
     draft: 'Not sent', waiting: 'Waits for approval', unknown: 'Outcome unknown', done: 'Done', refused: 'Refused', partly_done: 'Partly done',
     applied: "Waits for the province's book", declined: 'Not funded', rejected: 'Rejected', withdrawn: 'Withdrawn', outdated: 'Out of date',
+    lost: 'Waits to be sent again',
   },
   item: {
     draft: '{what}: not sent yet', 'draft.more': 'Nothing has been done. {why}', waiting: '{what}: waits for approval',
@@ -205,8 +206,11 @@ export const en = {
     'outdated.records.more': 'The records have changed since its maker saw them, so nothing was done. Make it anew if it is still needed.',
     'outdated.age.more': 'It has waited too long, so nothing was done. Make it anew if it is still needed.',
     'outdated.maker.more': 'Its maker no longer has that role, so nothing was done. Somebody who has it can make it anew.',
-    lost: '{what}: the desk cannot find out the outcome',
-    'lost.more': 'The desk was cut off from the ledger for too long, or somebody has changed the setting meanwhile. See in the records whether it was done, and tell your administrator.',
+    lost: '{what}: undone by a restore of the ledger', 'lost.more': 'The desk sends it again by itself. Do not do it again.',
+    not_repeated: '{what}: undone by a restore of the ledger, and not done again',
+    'not_repeated.more': '{why} The slip is no longer true. Tell the person, look at the records, and make the item anew if it is still needed.',
+    given_up: '{what}: the desk cannot find out the outcome',
+    'given_up.more': 'The desk was cut off from the ledger for too long, or somebody has changed the setting meanwhile. See in the records whether it was done, and tell your administrator.',
     missing: 'There is no such item', 'missing.more': 'It does not exist, is no longer kept, or belongs to another office. If the store was lost or restored, the work may have been done: look at its records first.',
     hopeless: 'As things stand now, this cannot be done. {why}', hindered: 'As things stand now, {count} of these cannot be done. {why}',
     figures: 'These figures are those of {time}, and may have changed since.',
@@ -226,6 +230,7 @@ export const en = {
   list: {
     what: 'Item', own: 'Waits for somebody else', others: 'Waits for the province', inbox: '{count} {count:item waits|items wait} for your approval',
     'inbox.none': 'Nothing waits for your approval', 'inbox.more': 'Clearing, deaths and corrections need a second person. The oldest comes first.',
+    lost: 'Undone by a restore of the ledger', 'lost.more': 'The desk sends these again by itself. Open one that it has not done, and tell the person.',
     mine: '{count} of your items {count:is|are} still open', 'mine.closed': 'None of your items is open', 'mine.none': 'You have sent nothing yet',
     'mine.more': 'These are your latest items. If your work was interrupted and is not listed, it was not sent, unless the store was lost or restored.',
   },

@@ -101,7 +101,9 @@ function headline(item, words) {
   if (state === 'done') return answer(words.headline || t('item.done', { what }), '', words.isPending ? 'behind' : 'well');
   const done = steps.filter(step => isDone(step.result)).length;
   const values = { what, done, count: steps.length, checker: checker && clerkName(checker), why: item.checker_note || reasons(item) };
-  if (item.is_given_up) return answer(t('item.lost', values), t('item.lost.more'), 'behind');
+  if (item.is_given_up) return answer(t('item.given_up', values), t('item.given_up.more'), 'behind');
+  if (state === 'lost') return answer(t('item.lost', values), t('item.lost.more'), 'behind');
+  if (item.lost_at && state !== 'unknown') return answer(t('item.not_repeated', values), t('item.not_repeated.more', values), 'down');
   const isRefused = state === 'refused' || state === 'partly_done';
   return answer(t(`item.${state}`, values), t(`item.${adviceFor(item)}.more`, values), isRefused ? 'down' : 'well');
 }
@@ -168,7 +170,7 @@ export async function itemPage([id = ''], frame) {
   const words = await explain(isUnsent(item) ? item : { ...item, steps: item.steps.map(step => ({ ...step, forecast: undefined })) });
   const refusal = refusedOrders.has(id) && mistakeOf(refusedOrders.get(id));
   refusedOrders.delete(id);
-  if (isUnsent(item) || ['unknown', 'applied'].includes(item.state) || item.state === 'done' && words.isPending) watch(item, words, frame);
+  if (isUnsent(item) || ['unknown', 'applied', 'lost'].includes(item.state) || item.state === 'done' && words.isPending) watch(item, words, frame);
   return h(hasSlip(item) ? 'div.item.printable' : 'div.item', { 'data-stage': item.state }, withOwner(headline(item, words), words.persons?.[0]),
     refusal && h('p.error.foot', { role: 'alert' }, refusal.message, ' ', refusal.link), body(item, words, !!fresh));
 }

@@ -1,6 +1,6 @@
 // 待复核 and 我的业务: the items that wait for an approver, and a clerk's own latest ones.
 import { h } from '../dom.js';
-import { answer, badge } from '../parts.js';
+import { answer, badge, section } from '../parts.js';
 import { minute, t } from '../words.js';
 import { itemsOf, me, worksAs } from './api.js';
 import { subjectOf, titleOf } from './explain.js';
@@ -11,7 +11,7 @@ import { clerkName, officeName } from './names.js';
 /** The pause after which a list is asked for again. */
 const AGAIN_MS = 15_000;
 /** @type {Record<string, string>} The console's sign for each state. */
-const SIGNS = { done: 'paid', waiting: 'due', applied: 'due', declined: 'fault', unknown: 'trouble', refused: 'fault', partly_done: 'trouble', rejected: 'fault' };
+const SIGNS = { done: 'paid', waiting: 'due', applied: 'due', declined: 'fault', unknown: 'trouble', lost: 'trouble', refused: 'fault', partly_done: 'trouble', rejected: 'fault' };
 
 /** @param {Item} item */
 function stateOf({ state, maker, may }) {
@@ -41,16 +41,17 @@ function watch(query, items, { live, again }) {
 
 /** @type {import('../frame.js').Page} The oldest comes first, and those that the reader cannot approve come last. */
 export async function inboxPage(_, frame) {
-  const items = await itemsOf('list=inbox'), oldest = [...items].reverse();
+  const [items, lost] = await Promise.all([itemsOf('list=inbox'), itemsOf('list=lost')]), oldest = [...items].reverse();
   const mine = oldest.filter(item => item.may.includes('approve')), others = oldest.filter(item => !mine.includes(item));
   watch('list=inbox', items, frame);
   return h('div.listing', answer(t(mine.length ? 'list.inbox' : 'list.inbox.none', { count: mine.length }), t('list.inbox.more')),
-    itemTable([...mine, ...others], true));
+    itemTable([...mine, ...others], true),
+    lost.length > 0 && section(t('list.lost'), h('p', t('list.lost.more')), itemTable(lost, true)));
 }
 
 /** @type {import('../frame.js').Page} */
 export async function minePage(_, frame) {
-  const items = await itemsOf('list=mine'), count = items.filter(({ state }) => ['waiting', 'unknown', 'applied'].includes(state)).length;
+  const items = await itemsOf('list=mine'), count = items.filter(({ state }) => ['waiting', 'unknown', 'applied', 'lost'].includes(state)).length;
   watch('list=mine', items, frame);
   return h('div.listing', answer(t(count ? 'list.mine' : items.length ? 'list.mine.closed' : 'list.mine.none', { count }), t('list.mine.more')),
     itemTable(items, false));

@@ -157,7 +157,7 @@ export const zh = {
   // 业务单
   stage: {
     draft: '未提交', waiting: '待复核', unknown: '结果未知', done: '已办理', refused: '未能办理', partly_done: '部分办理',
-    applied: '待本省账簿落实', declined: '本省账簿未落实', rejected: '已退回', withdrawn: '已撤回', outdated: '已失效',
+    applied: '待本省账簿落实', declined: '本省账簿未落实', rejected: '已退回', withdrawn: '已撤回', outdated: '已失效', lost: '待重新提交',
   },
   item: {
     draft: '{what}：尚未提交', 'draft.more': '本业务尚未办理。{why}', waiting: '{what}：待复核',
@@ -170,8 +170,10 @@ export const zh = {
     withdrawn: '{what}：已撤回', 'withdrawn.more': '经办人已撤回本业务，未办理。', outdated: '{what}：已失效',
     'outdated.records.more': '有关记录在经办人核对之后发生了变化，本业务未办理。如仍需要，请按最新情况重新办理。',
     'outdated.age.more': '等待时间过长，本业务未办理。如仍需要，请重新办理。',
-    'outdated.maker.more': '经办人已调离该岗位，本业务未办理。如仍需要，请由在岗人员重新办理。', lost: '{what}：结果无法自动核实',
-    'lost.more': '经办台与账本的连接中断过久，或该参数在此期间已被他人修改。请先查看有关记录，确认是否已经办理，并告知系统管理员。',
+    'outdated.maker.more': '经办人已调离该岗位，本业务未办理。如仍需要，请由在岗人员重新办理。',
+    lost: '{what}：因账本恢复而丢失', 'lost.more': '经办台将自动重新提交，请勿重新办理。', not_repeated: '{what}：因账本恢复而丢失，未能重新办理',
+    'not_repeated.more': '{why}原回执已失效。请告知参保人，并查看有关记录；如仍需要，请重新办理。', given_up: '{what}：结果无法自动核实',
+    'given_up.more': '经办台与账本的连接中断过久，或该参数在此期间已被他人修改。请先查看有关记录，确认是否已经办理，并告知系统管理员。',
     missing: '未找到该业务单', 'missing.more': '该业务单不存在、已过保存期限，或不属于本单位。如经办台的存储曾丢失或恢复，业务仍可能已经办理，请先查看有关记录。',
     hopeless: '按当前情况，本业务不能办理：{why}', hindered: '按当前情况，其中 {count} 项不能办理：{why}',
     figures: '以下金额是 {time} 的试算结果，此后可能已有变化。',
@@ -190,6 +192,7 @@ export const zh = {
   list: {
     what: '业务', own: '待他人复核', others: '待省级复核', inbox: '{count} 项业务待复核', 'inbox.none': '没有待您复核的业务',
     'inbox.more': '清算、大额共济、死亡登记和各项更正须双人复核，按提交先后排列。', mine: '{count} 项业务尚未办结', 'mine.closed': '没有在办的业务',
+    lost: '因账本恢复而丢失的业务', 'lost.more': '经办台会自动重新提交。未能重新办理的，请打开查看原因，并告知参保人。',
     'mine.none': '尚无业务记录', 'mine.more': '本人最近提交的业务，可查看结果或补打回执。刚才中断的业务如未列出，即未提交；但存储曾丢失或恢复的，应先查看参保人的记录。',
   },
 };

@@ -12,7 +12,7 @@ use crate::ledger::{LedgerStatus, ledger_error};
 use crate::monitor::{Progress, poll_ledger};
 use crate::request::debit_deadline;
 use client::v1::event::Kind;
-use client::{Error, FeedPage, Reason};
+use client::{Error, Feed, FeedPage, Reason};
 use i18n::message;
 use std::time::{Duration, Instant, SystemTime};
 use tokio::sync::mpsc;
@@ -59,7 +59,8 @@ impl MirrorLag {
 
 /// What the reader of the feed delivers.
 enum Delivery {
-    Page(FeedPage),
+    /// A page, with the last entry that the feed has passed.
+    Page(FeedPage, String),
     /// The feed cannot go on at the store's index, because the ledger was restored or lacks that part of its journal.
     Gap,
 }
@@ -130,18 +131,18 @@ impl Bridge {
     }
 
     /// Reads the feed into a queue, until it ends.
-    async fn read_feed(self, from: u64, ledger_id: String, queue: mpsc::Sender<Result<Delivery>>) {
-        // After a restore, the nodes with the earlier feed never come back.
-        let mut feed = self.ledger.client.feed(Some(from)).skipping_unreachable_nodes();
+    async fn read_feed(self, mut feed: Feed, ledger_id: String, queue: mpsc::Sender<Result<Delivery>>) {
         let mut pace = interval(PAGE_INTERVAL);
         pace.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             pace.tick().await;
             let delivery = match feed.next().await {
-                Ok(page) if page.events.is_empty() => Ok(Delivery::Page(page)),
+                Ok(page) if page.events.is_empty() => Ok(Delivery::Page(page, feed.last_entry().into())),
                 // The feed may have moved to a node of another ledger.
                 Ok(page) => match self.ledger.identify().await {
-                    Ok(node) if node.ledger == ledger_id => Ok(Delivery::Page(page)),
+                    Ok(node) if node.ledger == ledger_id => {
+                        Ok(Delivery::Page(page, feed.last_entry().into()))
+                    }
                     Ok(_) => Err(mirror::other_ledger()),
                     Err(error) => Err(error),
                 },
@@ -150,7 +151,7 @@ impl Bridge {
                 Err(Error::Rejected { reason: Some(Reason::IndexInFuture), .. }) => Err(store_is_ahead()),
                 Err(error) => Err(ledger_error(error)),
             };
-            let is_last = !matches!(delivery, Ok(Delivery::Page(_)));
+            let is_last = !matches!(delivery, Ok(Delivery::Page(..)));
             if queue.send(delivery).await.is_err() || is_last {
                 return;
             }
@@ -194,7 +195,15 @@ impl Bridge {
         let (sender, mut deliveries) = mpsc::channel(MAX_QUEUED_PAGES);
         let mut reader = JoinSet::new();
         let from = store.state.next_index.expect("the accounts are listed");
-        reader.spawn(self.clone().read_feed(from, store.state.ledger.clone(), sender));
+        // After a restore, the nodes with the earlier feed never come back.
+        let feed = self.ledger.client.feed(Some(from)).skipping_unreachable_nodes();
+        // A restored cluster is listed again, whatever history it has kept.
+        let last_entry = if status.cluster == store.state.cluster { &store.state.last_entry } else { "" };
+        reader.spawn(self.clone().read_feed(
+            feed.after_entry(last_entry),
+            store.state.ledger.clone(),
+            sender,
+        ));
         let applications = if self.settings.leaving { Applications::Decline } else { Applications::Fund };
         let mut schedule = Schedule::new(self.settings.connections, applications);
         let mut jobs: JoinSet<(String, Report)> = JoinSet::new();
@@ -227,7 +236,10 @@ impl Bridge {
                 schedule.finish(&mut tables, &person, report, now_ms)?;
             }
             match delivery {
-                Some(Delivery::Page(page)) => self.apply(&mut tables, &page)?,
+                Some(Delivery::Page(page, last_entry)) => {
+                    self.apply(&mut tables, &page)?;
+                    tables.state.last_entry = last_entry;
+                }
                 Some(Delivery::Gap) => {
                     tracing::warn!(
                         "the feed does not go on at the store's index; listing the accounts again"
@@ -332,13 +344,11 @@ impl Bridge {
     }
 }
 
-/// The error for a cluster that has not reached the store's index. It may be one that a restore has replaced.
+/// The error for a cluster that lacks entries which the store has. A restore may have replaced it, or a disk was reverted.
 fn store_is_ahead() -> BridgeError {
-    BridgeError::new(
-        Exit::WrongState,
-        message!("the store is from a cluster with higher log indexes than these nodes"),
+    BridgeError::new(Exit::WrongState, message!("the nodes lack log entries that this bridge has booked")).next(
+        message!("correct ledger.nodes; if they are right, tell the national operator, and see AHEAD_OF_LEDGER in docs/bridge-watch.md"),
     )
-    .next(message!("correct ledger.nodes; if they are right, see AHEAD_OF_LEDGER in docs/bridge-watch.md"))
 }
 
 /// True if every account is checked, and everything up to a moment of the ledger is booked or refused.

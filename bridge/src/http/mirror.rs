@@ -99,6 +99,7 @@ pub async fn list(ledger: &Ledger, store: &mut Store, wanted: Option<AccountKeep
     state.is_outside = accounts.is_outside();
     state.next_index = Some(index + 1);
     state.unread_index = index + 1;
+    state.last_entry.clear();
     state.checked_person.clear();
     state.fast_rounds = 1;
     tracing::info!(index, with_money = state.counts.with_money, "the ledger's accounts are listed");

@@ -177,6 +177,8 @@ pub struct State {
     pub changeover_ms: u64,
     /// The last value of `next_index`, which stays while the accounts must be listed.
     pub unread_index: u64,
+    /// Identifies the last entry of the feed, by which the nodes tell whether they still have it. Empty after a list.
+    pub last_entry: String,
 }
 
 /// The store, with its open transaction.

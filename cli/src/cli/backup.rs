@@ -7,7 +7,7 @@ use backup::{Choice, RunArgs};
 use futures::TryFutureExt;
 use operator::connect::Nodes;
 use operator::show::Output;
-use runtime::require_owner;
+use runtime::require_own_disk;
 use std::path::PathBuf;
 
 /// The commands of `gongji backup`.
@@ -20,6 +20,10 @@ pub enum BackupCommand {
         /// The folder of the backups
         #[arg(long, value_name = "DIR")]
         out: PathBuf,
+        /// The folder for temporary files, with as much free space as a data directory takes [default:
+        /// beside the backup]
+        #[arg(long, value_name = "DIR")]
+        scratch: Option<PathBuf>,
     },
     /// Takes a backup of the whole ledger from a running node, if possible from a learner
     Save {
@@ -62,11 +66,11 @@ pub enum BackupCommand {
 
 pub fn run(command: BackupCommand) -> Result<Exit> {
     if let BackupCommand::Run(RunArgs { out, .. })
-    | BackupCommand::Test { out }
+    | BackupCommand::Test { out, .. }
     | BackupCommand::Save { out, .. }
     | BackupCommand::Log { out, .. } = &command
     {
-        require_owner(out)?;
+        require_own_disk(out)?;
     }
     match command {
         BackupCommand::Run(args) => block_on(backup::run(&args).map_err(CliError::from))?,
@@ -76,7 +80,7 @@ pub fn run(command: BackupCommand) -> Result<Exit> {
         BackupCommand::Log { nodes, out } => {
             block_on(backup::archive_log(&nodes, &out).map_err(CliError::from))?
         }
-        BackupCommand::Test { out } => backup::test(&out)?,
+        BackupCommand::Test { out, scratch } => backup::test(&out, scratch.as_deref())?,
         BackupCommand::Inspect { from, output } => backup::inspect(&from, output)?,
         BackupCommand::Verify { choice, scratch } => backup::verify(&choice, scratch.as_deref())?,
     }

@@ -2,6 +2,7 @@
 
 mod autopilot;
 mod check;
+mod init;
 
 use crate::cli_error::{CliError, Exit};
 use crate::remote::status;
@@ -24,7 +25,7 @@ const CATCH_UP_POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// The commands of `gongji cluster`.
 #[derive(Debug, clap::Subcommand)]
 pub enum ClusterCommand {
-    /// Forms a cluster of new nodes. Give the address of one of the voters as --addr
+    /// Forms a cluster, or fills a restored one. Give a voter's address as --addr, and repeat it until all members are in
     Init {
         #[command(flatten)]
         nodes: Nodes,
@@ -143,20 +144,7 @@ pub fn member(text: &str) -> Result<Member, String> {
 pub async fn run(command: ClusterCommand) -> Result<Exit, CliError> {
     match command {
         ClusterCommand::Init { nodes, voters, learners, output } => {
-            let operator = Operator::connect(&nodes).await?;
-            let reply = operator.init(&voters, &learners).await?;
-            output.print(&reply, || {
-                let voters = voters.len();
-let learners = learners.len();
-                show::line(tr!(
-                    "cluster {} is formed: {voters} voters, {learners} learners; the ledger begins at index {}",
-                    reply.cluster,
-                    voters,
-                    learners,
-                    reply.genesis_index
-                ));
-                show::next_step(format!("gongji status --addr {}", operator.node.address));
-            });
+            init::run(&nodes, &voters, &learners, output).await?
         }
         ClusterCommand::AddLearner { nodes, member, wait, output } => {
             let operator = Operator::connect(&nodes).await?;
@@ -306,15 +294,6 @@ impl Operator {
         request: impl Fn(ClusterClient<Channel>) -> F,
     ) -> Result<T, CliError> {
         self.client.operate(request).await.map_err(self.node.call_error(step))
-    }
-
-    async fn init(&self, voters: &[Member], learners: &[Member]) -> Result<v1::InitResponse, CliError> {
-        let request = v1::InitRequest { voters: voters.to_vec(), ..Default::default() };
-        let reply = self.node.cluster().init(request).await.map_err(self.node.call_error("init"))?;
-        for learner in learners {
-            self.add_learner(learner).await?;
-        }
-        Ok(reply.into_inner())
     }
 
     async fn add_learner(&self, member: &Member) -> Result<v1::AddLearnerResponse, CliError> {

@@ -23,6 +23,9 @@ pub struct DeskArgs {
     /// Only check the settings file, the files that it names, and the certificate for the nodes
     #[arg(long)]
     check: bool,
+    /// Create the store of a new desk. Leave this out of later starts. With --check, the desk does not serve
+    #[arg(long)]
+    new: bool,
     /// Serve the console's page from this folder, while you change it
     #[arg(long, value_name = "DIR")]
     console_files: Option<PathBuf>,
@@ -48,12 +51,15 @@ impl DeskSettingsSource {
 }
 
 pub async fn run(args: DeskArgs) -> Result<Exit> {
-    let DeskArgs { nodes, source, check, console_files } = args;
+    let DeskArgs { nodes, source, check, new, console_files } = args;
     let settings = source.read()?;
     let filter = log_filter::parse(&settings.log.level)?;
     let key = settings.person_key_file.as_deref().map(person_key::read_key).transpose()?;
     for warning in Desk::check(&settings, nodes.keyring()?.as_ref())? {
         eprintln!("{}", tr!("warning: {}", warning));
+    }
+    if new {
+        Desk::create_store(&settings)?;
     }
     if check {
         return Ok(Exit::Done);

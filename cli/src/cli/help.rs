@@ -23,7 +23,7 @@ fn groups() -> [(String, &'static str); 6] {
         (tr!("For finance staff and the national agency:"), "statement statistics scheme"),
         (
             tr!("For operators:"),
-            "start config cert cluster status console upgrade backup restore reenter recover debug completion",
+            "start config cert cluster status console upgrade backup restore recover rejoin catch-up reenter debug completion",
         ),
         (tr!("For auditors:"), "audit risks ledger trail receipt head verify witnesses"),
     ]

@@ -8,6 +8,7 @@
 pub mod accounts;
 pub mod audit;
 pub mod backup;
+mod catch_up;
 pub mod cert;
 pub mod cluster;
 pub mod completion;
@@ -26,6 +27,7 @@ pub mod proof;
 pub mod query;
 pub mod reconcile;
 pub mod reenter;
+mod rejoin;
 pub mod restore;
 pub mod risks;
 pub mod send;
@@ -135,6 +137,10 @@ enum Command {
     /// Creates a new cluster from surviving data directories, when the majority of the voters is
     /// lost for good
     Recover(restore::Recover),
+    /// Lets a stopped node join the restored cluster, with the id and the certificate that it has
+    Rejoin(rejoin::RejoinArgs),
+    /// Shows what a province must still do after a restore, compares its book, and reports when all is right
+    CatchUp(catch_up::CatchUpArgs),
     /// Sends one transaction, such as a payment, with its fields as flags
     Send(send::SendArgs),
     /// Submits transactions: one JSON object per line
@@ -206,6 +212,8 @@ pub fn run() -> anyhow::Result<Exit> {
         Command::Backup(command) => backup::run(command),
         Command::Restore(args) => Ok(restore::run(&args)?),
         Command::Recover(args) => Ok(restore::recover(&args)?),
+        Command::Rejoin(args) => block_on(rejoin::run(args)),
+        Command::CatchUp(args) => block_on(catch_up::run(args)),
         Command::Send(args) => block_on(send::run(args)),
         Command::Submit(args) => block_on(submit::run(args)),
         Command::Load(command) => block_on(load::run(command)),

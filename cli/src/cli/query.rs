@@ -460,7 +460,8 @@ impl QueryRunner {
     }
 
     async fn restore(&mut self, institution: String) -> Result<QueryResult, CliError> {
-        let request = v1::GetRestoreRequest { institution, consistency: self.consistency };
+        let request =
+            v1::GetRestoreRequest { institution, consistency: self.consistency, ..Default::default() };
         let response = ask!(self.get_restore(request));
         let restore = &response["restore"];
         let text =

@@ -5,12 +5,9 @@ mod file;
 
 use crate::cli_error::{CliError, Exit};
 use crate::person_key::read_key;
-use checks::{
-    FirstFile, check_age, check_flags, check_kept_bills, check_key, check_whole, never_restored,
-    reported_too_early,
-};
+use checks::{check_age, check_flags, check_kept_bills, check_key, never_restored, reported_too_early};
 use client::trust::Purpose;
-use client::{Caller, Client, KeyStatus, NotDone, Reason};
+use client::{KeyStatus, Reason};
 use file::TillFile;
 use gateway::reentry::{Difference, Doubt, Hold, Interruption, Report, last_restore, reenter};
 use gateway::{check, ids};
@@ -18,7 +15,7 @@ use operator::connect::{Nodes, connect};
 use operator::show::{self, Output};
 use serde_json::json;
 use spreadsheet::yuan;
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -62,25 +59,23 @@ pub async fn run(args: ReenterArgs) -> Result<Exit, CliError> {
     let restore = last_restore(&client).await.map_err(explain)?;
     let has_reported =
         can_report && restore.as_ref().is_some_and(|restore| !restore.catching_up.contains(&province));
-    // A hospital's first file must be whole. Later files may have single rows.
-    let mut first_files = BTreeMap::new();
+    let mut awaited = BTreeSet::new();
     let mut was_withdrawn = false;
     for (institution, exported_at) in institutions.iter().filter(|_| restore.is_some()) {
         let Some(restore) = client.restore_for(institution).await?.value else { continue };
         check_age(&restore, *exported_at)?;
         was_withdrawn |= restore.withdrawn_at.is_some();
         if restore.awaits_file {
-            first_files.insert(institution.as_str(), FirstFile { restore, exported_at: *exported_at });
+            awaited.insert(institution.as_str());
         }
     }
     if !args.dry_run {
         if restore.is_none() {
             return Err(never_restored());
         }
-        check_flags(&first_files, &rows)?;
+        check_flags(&awaited, &rows)?;
         let comparison = reenter(&client, rows.clone(), args.lost_after, true).await.map_err(explain)?;
         check_kept_bills(&comparison, args.no_family_aid)?;
-        check_whole(&client, &first_files, &rows).await?;
         if has_reported && comparison.differences.iter().any(|bill| bill.is_unguarded && bill.doubt.is_none())
         {
             return Err(reported_too_early(&province));
@@ -88,13 +83,6 @@ pub async fn run(args: ReenterArgs) -> Result<Exit, CliError> {
     }
     let count = rows.len();
     let report = reenter(&client, rows, args.lost_after, args.dry_run).await.map_err(explain)?;
-    if !args.dry_run {
-        let in_doubt = report.differences.iter().filter(|bill| bill.doubt.is_some());
-        in_doubt.for_each(|bill| _ = first_files.remove(bill.institution.as_str()));
-        for institution in first_files.into_keys() {
-            note_file(&client, institution).await?;
-        }
-    }
     if report.entered > 0 && was_withdrawn {
         show::warning(tr!(
             "a claim (3203) from before the report was withdrawn still has this aid in it: let the hospital revoke that claim, and claim again"
@@ -105,20 +93,6 @@ pub async fn run(args: ReenterArgs) -> Result<Exit, CliError> {
         _ => print(&report, count, (!has_reported).then_some(&*province), args.dry_run),
     }
     Ok(if report.differences.is_empty() { Exit::Done } else { Exit::Differs })
-}
-
-/// Tells the gateways that they need not wait for a hospital's file.
-async fn note_file(client: &Client, institution: &str) -> Result<(), CliError> {
-    let province = client.institution(institution).await?.value.area.chars().take(2).collect::<String>();
-    let outcome =
-        client.acting_as(Caller::institution(institution)).report_caught_up(province).send().await?;
-    match outcome.done() {
-        Ok(_) => Ok(()),
-        Err(NotDone::Refused(refused)) if refused.reason == Reason::CallerNotYours => {
-            Err(check::not_served(institution))
-        }
-        Err(_) => Err(explain(Interruption::NoAnswer)),
-    }
 }
 
 fn explain(interruption: Interruption) -> CliError {
@@ -315,7 +289,7 @@ fn print(report: &Report, rows_with_aid: usize, catching_up: Option<&str>, is_dr
             .all(|bill| bill.doubt.is_none() && bill.reason != Some(Reason::PersonUnknown))
     {
         show::line(tr!(
-            "next, once the files of all hospitals are in and their rows (3202) agree, with the province's certificate: gongji send report-caught-up --province {province}",
+            "next: let these hospitals send their sums (3201) of the lost days again, and run gongji catch-up --province {province}",
             province
         ));
     }

@@ -11,7 +11,7 @@ use operator::show;
 use operator::show::format_stamp;
 use proto::v1;
 use provinces::NODE_IDS_PER_PROVINCE;
-use runtime::require_owner;
+use runtime::require_own_disk;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -67,7 +67,7 @@ pub struct FirstNode {
 }
 
 pub fn run(args: &RestoreArgs) -> Result<Exit, CliError> {
-    require_owner(&args.first.data_dir)?;
+    require_own_disk(&args.first.data_dir)?;
     let source = args.choice.source()?;
     args.choice.check_not_replaced(&source)?;
     let founder = Founder { used_index: args.choice.highest_index()?, ..args.first.founder() };
@@ -87,7 +87,7 @@ pub fn run(args: &RestoreArgs) -> Result<Exit, CliError> {
 }
 
 pub fn recover(args: &Recover) -> Result<Exit, CliError> {
-    require_owner(&args.first.data_dir)?;
+    require_own_disk(&args.first.data_dir)?;
     // No node has applied an entry that panics, so no archive goes further.
     let is_log_needed = args.log.is_none() && !args.no_backups && args.before_entry.is_none();
     if is_log_needed && args.accept_loss {
@@ -207,7 +207,7 @@ impl FirstNode {
 
     /// The steps of `docs/restore.md`, with the values of this cluster.
     fn print_next_steps(&self, lost_after: &str) {
-        let v1::Member { node, api_address: address, .. } = &self.node;
+        let v1::Member { node, api_address: address, peer_address } = &self.node;
         let data_dir = std::path::absolute(&self.data_dir).unwrap_or_else(|_| self.data_dir.clone());
         let step = |number: u8, text: String, lines: &[String]| {
             show::line(format!("{number}. {text}"));
@@ -233,18 +233,15 @@ impl FirstNode {
                     lost_after,
                     address
                 ),
-                tr!(
-                    "Start your node with a new id, and follow docs/catch-up.md up to gongji send report-caught-up."
-                ),
+                tr!("Follow docs/catch-up.md: gongji rejoin for your node, and then gongji catch-up."),
             ],
         );
         step(
             3,
-            tr!("add each other node once it runs, and promote those that vote:"),
-            &[
-                format!("gongji cluster add-learner --addr {address} --wait NODE=PEER_ADDR,API_ADDR"),
-                format!("gongji cluster promote --addr {address} NODE"),
-            ],
+            tr!("name all members, and repeat this until they are in:"),
+            &[format!(
+                "gongji cluster init --addr {address} --voter {node}={peer_address},{address} --voter NODE=PEER_ADDR,API_ADDR --learner …"
+            )],
         );
         step(
             4,

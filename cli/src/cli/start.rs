@@ -21,7 +21,7 @@ use node::{Node, Settings};
 use operator::connect::unusable_certificates;
 use operator::show;
 use restart::Restart;
-use runtime::{log, require_owner};
+use runtime::{log, require_own_disk};
 use rustix::fs::Mode;
 use rustix::process::umask;
 use sd_notify::NotifyState::{ExtendTimeoutUsec, Ready, Status};
@@ -154,7 +154,7 @@ pub fn run(args: StartArgs) -> Result<Exit> {
         (member.node, Member { peer, api, ..Member::default() })
     });
     let settings = settings(&config)?;
-    require_owner(&settings.data_dir)?;
+    require_own_disk(&settings.data_dir)?;
     let keyring = if args.insecure { None } else { Some(keyring(&config)?) };
     let console = ConsoleSettings { files: args.console_files, drill: args.drill, ..settings.console };
     let settings = Settings { expected, moved: moved.collect(), keyring, console, ..settings };

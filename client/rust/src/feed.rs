@@ -19,6 +19,8 @@ pub struct Feed {
     partial_entry: Vec<pb::FeedEvent>,
     /// The end of the stream, if it came after the last page.
     end_status: Option<Status>,
+    /// Identifies the last entry that has arrived.
+    last_entry: String,
 }
 
 /// The events of some whole log entries.
@@ -44,6 +46,7 @@ impl Client {
             subscription: Subscription::new(self, from_index),
             partial_entry: Vec::new(),
             end_status: None,
+            last_entry: String::new(),
         }
     }
 }
@@ -54,6 +57,18 @@ impl Feed {
     pub fn skipping_unreachable_nodes(mut self) -> Feed {
         self.subscription.waits_for_all_nodes = false;
         self
+    }
+
+    /// Continues behind an entry that [`Feed::last_entry`] has named. The feed fails with `INDEX_IN_FUTURE` if the log
+    /// now has another entry in that place, as after the disk of an only voter was reverted.
+    pub fn after_entry(mut self, last_entry: impl Into<String>) -> Feed {
+        self.last_entry = last_entry.into();
+        self
+    }
+
+    /// Identifies the last log entry that the feed has passed. Store it with the `next` of a page.
+    pub fn last_entry(&self) -> &str {
+        &self.last_entry
     }
 
     /// Waits for the next page, for as long as it takes and through any failure of nodes. While a node
@@ -104,7 +119,8 @@ impl Feed {
     }
 
     async fn connect(&mut self) -> Result<(), Error> {
-        let request = pb::FeedRequest { from_index: self.subscription.next };
+        let request =
+            pb::FeedRequest { from_index: self.subscription.next, last_entry: self.last_entry.clone() };
         let opened = self.subscription.open(request, |mut ledger, request| async move {
             match ledger.feed(request).await {
                 Ok(stream) => Ok(stream.into_inner()),
@@ -120,6 +136,9 @@ impl Feed {
     /// Adds the events of the entries that a message completes. Those that were returned before are skipped.
     fn absorb(&mut self, message: pb::FeedResponse, events: &mut Vec<pb::FeedEvent>) {
         let next_index = self.subscription.next.unwrap_or_default();
+        if !message.last_entry.is_empty() {
+            self.last_entry = message.last_entry;
+        }
         self.partial_entry.extend(message.events.into_iter().filter(|event| event.index >= next_index));
         let complete = self.partial_entry.partition_point(|event| event.index < message.next);
         events.extend(self.partial_entry.drain(..complete));

@@ -143,8 +143,21 @@ impl Client {
         &self,
         institution: impl Into<String>,
     ) -> Result<Read<Option<pb::Restore>>, Error> {
-        let request =
-            pb::GetRestoreRequest { institution: institution.into(), consistency: self.consistency.into() };
+        let request = pb::GetRestoreRequest {
+            institution: institution.into(),
+            consistency: self.consistency.into(),
+            ..Default::default()
+        };
+        Ok(ask!(self.get_restore(request) -> restore))
+    }
+
+    /// The same, with the checklist of a province.
+    pub async fn restore_in(&self, province: impl Into<String>) -> Result<Read<Option<pb::Restore>>, Error> {
+        let request = pb::GetRestoreRequest {
+            province: province.into(),
+            consistency: self.consistency.into(),
+            ..Default::default()
+        };
         Ok(ask!(self.get_restore(request) -> restore))
     }
 

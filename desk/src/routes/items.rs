@@ -5,8 +5,9 @@ use crate::desk::Desk;
 use crate::draft::{Typed, check_note};
 use crate::error::{Error, Result, json_response};
 use crate::history;
-use crate::item::{Action, Item, ItemId, State as ItemState};
+use crate::item::{Action, Item, ItemId, LOST, State as ItemState};
 use crate::staff::Clerk;
+use crate::store::Search;
 use crate::workflow::Command;
 use axum::Extension;
 use axum::extract::{Path, RawQuery, State};
@@ -15,7 +16,11 @@ use i18n::tr;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::sync::Arc;
+use std::time::{Duration, SystemTime};
 use uuid::Uuid;
+
+/// The age up to which an item is listed that a restore of the ledger has undone, and that is not done again.
+const LOST_LISTED_FOR: Duration = Duration::from_secs(45 * 86_400);
 
 /// The body of an action.
 #[derive(Deserialize)]
@@ -97,6 +102,17 @@ pub async fn list(
         (Some("mine"), _) => {
             let made = desk.workflow.with_answers(store.made_by(viewer.login.clone()).await?).await?;
             made.iter().map(|item| item.to_json(&viewer)).collect()
+        }
+        (Some("lost"), _) => {
+            let from = SystemTime::now().checked_sub(LOST_LISTED_FOR);
+            let mut lost =
+                store.search_all(Search { term: Some(LOST.into()), from, ..Search::default() }).await?;
+            lost.retain(|item| item.is_visible_to(&viewer));
+            let lost = desk.workflow.with_answers(lost).await?;
+            lost.iter()
+                .filter(|item| item.state != ItemState::Done)
+                .map(|item| item.to_json(&viewer))
+                .collect()
         }
         (Some("person"), _) => {
             let person = parameter("id").filter(|id| Uuid::try_parse(id).is_ok());

@@ -31,6 +31,20 @@ impl fmt::Display for Lost {
 
 impl std::error::Error for Lost {}
 
+/// The error for a folder that has never had a store, or whose disk is not mounted.
+#[derive(Debug)]
+pub struct NoStore;
+
+impl fmt::Display for NoStore {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&tr!(
+            "there is no store, and an empty one would forget the waiting items and the recent gifts"
+        ))
+    }
+}
+
+impl std::error::Error for NoStore {}
+
 /// Creates the file in one step, so that no crash leaves an empty one.
 pub fn create(path: &Path) -> FileResult<()> {
     let unfinished = path.with_extension("new");

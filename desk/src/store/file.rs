@@ -14,8 +14,9 @@ use uuid::Uuid;
 
 /// The name of the file in the data directory.
 pub const FILE_NAME: &str = "items.redb";
-/// The format of the tables and their values. Format 1 lacks the state `Applied`, and has other search terms or none.
-const FORMAT: u32 = 2;
+/// The format of the tables and their values. Format 1 lacks the state `Applied`, and has other search terms or none. Format 2
+/// lacks the state `Lost`.
+const FORMAT: u32 = 3;
 /// The most items in a list.
 const MAX_LISTED_ITEMS: usize = 50;
 /// The number of transactions after which a list ends early.
@@ -27,6 +28,7 @@ const PURGE_BATCH: usize = 200;
 
 /// The format, and the office of the desk.
 const OWNER: TableDefinition<(), (u32, &str)> = TableDefinition::new("owner");
+const NAME: TableDefinition<(), &str> = TableDefinition::new("name");
 /// The number of times that an item was stored.
 const CHANGES: TableDefinition<(), u64> = TableDefinition::new("changes");
 /// All items as JSON, by their ids.
@@ -35,7 +37,7 @@ const DRAFTS: TableDefinition<u128, ()> = TableDefinition::new("drafts");
 const OPEN: TableDefinition<u128, ()> = TableDefinition::new("open");
 /// The items that are no drafts, by the login of their maker.
 const BY_MAKER: TableDefinition<(&str, u128), ()> = TableDefinition::new("by_maker");
-/// The same, by their search terms. It is built again when the format is raised.
+/// The same, by their search terms. It is built again from format 1.
 const BY_TERM: TableDefinition<(&str, u128), ()> = TableDefinition::new("by_term");
 
 /// The items that were made in some time, and have a term if one is given.
@@ -60,16 +62,24 @@ pub struct ItemFile {
 }
 
 impl ItemFile {
-    /// Opens the file, or creates it in a folder that has had none. It stays locked against other processes.
-    pub fn open(folder: &Path, office: Office) -> FileResult<ItemFile> {
+    /// Creates the file, unless the folder has had one.
+    pub fn create(folder: &Path) -> FileResult<()> {
         DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
+        let path = folder.join(FILE_NAME);
+        if Mark::in_folder(folder).read()?.is_none() && !path.try_exists()? {
+            database::create(&path)?;
+            File::open(folder)?.sync_all()?;
+        }
+        Ok(())
+    }
+
+    /// Opens the file. It stays locked against other processes.
+    pub fn open(folder: &Path, office: Office) -> FileResult<ItemFile> {
         let path = folder.join(FILE_NAME);
         let mark = Mark::in_folder(folder);
         let marked = mark.read()?;
         if marked.is_none() && !path.try_exists()? {
-            database::create(&path)?;
-            File::open(folder)?.sync_all()?;
-            tracing::warn!(path = %path.display(), "the desk begins with a new store: unless this is its first start, stop it and restore the backup");
+            return Err(database::NoStore.into());
         }
         let file = ItemFile { database: database::open(&path)?, mark };
         let changes = file.claim(&office.to_string())?;
@@ -92,7 +102,7 @@ impl ItemFile {
             if owner != office {
                 return Err(i18n::tr!("it has the items of the office {owner}", owner).into());
             }
-            if format < FORMAT {
+            if format < 2 {
                 transaction.delete_table(BY_TERM)?;
                 for entry in transaction.open_table(ITEMS)?.iter()? {
                     add_to_lists(&transaction, &serde_json::from_slice(entry?.1.value())?)?;
@@ -107,6 +117,18 @@ impl ItemFile {
         let changes = changes_in(&transaction)?;
         transaction.commit()?;
         Ok(changes)
+    }
+
+    /// The name by which the ledger tells this desk from others of its office. It is made at the first call.
+    pub fn name(&self) -> FileResult<String> {
+        let transaction = self.database.begin_write()?;
+        let mut table = transaction.open_table(NAME)?;
+        let stored = table.get(())?.map(|name| name.value().to_owned());
+        let name = stored.unwrap_or_else(|| format!("desk-{:08x}", Uuid::now_v7().as_u128() as u32));
+        table.insert((), name.as_str())?;
+        drop(table);
+        transaction.commit()?;
+        Ok(name)
     }
 
     pub fn merge_revocations(&self, revoked: &mut Revocations) -> FileResult<()> {
@@ -262,9 +284,15 @@ mod tests {
 
     const DAY: Duration = Duration::from_secs(86_400);
 
+    fn with_store() -> tempfile::TempDir {
+        let folder = tempfile::tempdir().expect("a folder");
+        ItemFile::create(folder.path()).expect("a file");
+        folder
+    }
+
     #[test]
     fn old_drafts_and_old_finished_items_go_and_open_ones_stay() {
-        let folder = tempfile::tempdir().expect("a folder");
+        let folder = with_store();
         let file = ItemFile::open(folder.path(), Office::Province(32)).expect("a file");
         let put = |login: &str, state: State, days: u32| {
             let item = Item { state, ..death(&clerk(login), DAY * days) };
@@ -288,7 +316,7 @@ mod tests {
 
     #[test]
     fn an_application_that_was_stored_as_done_waits_for_its_answer() {
-        let folder = tempfile::tempdir().expect("a folder");
+        let folder = with_store();
         let file = ItemFile::open(folder.path(), Office::Province(32)).expect("a file");
         let mut item = Item { state: State::Done, ..death(&clerk("li"), DAY) };
         item.steps[0].result = Some(serde_json::json!({"index": "7", "events": [{"application_made": {}}]}));
@@ -299,7 +327,7 @@ mod tests {
 
     #[test]
     fn an_earlier_format_is_raised_and_indexed_again_and_a_later_one_is_refused() {
-        let folder = tempfile::tempdir().expect("a folder");
+        let folder = with_store();
         let open = || ItemFile::open(folder.path(), Office::Province(32));
         // Gives the file a format, and an index that finds nothing. Returns the format that it had.
         let mark = |file: ItemFile, format: u32| {
@@ -329,7 +357,7 @@ mod tests {
 
     #[test]
     fn the_file_of_another_office_is_refused_and_left_as_it_is() {
-        let folder = tempfile::tempdir().expect("a folder");
+        let folder = with_store();
         let opens = |office| ItemFile::open(folder.path(), office).is_ok();
         assert_eq!(
             [Office::National, Office::Province(32), Office::National].map(opens),

@@ -93,13 +93,7 @@ mod tests {
         }
         let refused_with = |issued, revoked: &[&[u8]]| {
             let revoked = revoked.iter().map(|key| key.to_vec()).collect();
-            let list = RevocationList {
-                der: Vec::new().into(),
-                issuer: b"A".into(),
-                issued,
-                revoked,
-                held: Vec::new(),
-            };
+            let list = RevocationList { issuer: b"A".into(), issued, revoked, held: Vec::new() };
             let mut revocations = Revocations::of(vec![list]);
             revocations.merge_with_stored(&transaction).expect("merged");
             keys.map(|key| revocations.contains(key))

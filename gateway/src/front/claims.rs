@@ -67,7 +67,7 @@ async fn certain_aid(ledger: &LedgerClient, data: &Fields) -> Result<AidSum, Gat
     let sum = sum_aid(ledger, data, days).await.map_err(unanswered)?;
     if sum.lost.as_ref().is_some_and(|lost| lost.is_catching_up) {
         Err(refusal(
-            "共济账本从备份恢复后，本省尚未完成补记，或尚未补记本机构的收费记录，不能确定本期间的共济支付。请向经办机构提交收费记录，补记完成后重新申报",
+            "共济账本从备份恢复后，本省尚未完成补记，或本机构在丢失期间的对账（3201）尚未一致，不能确定本期间的共济支付。请先对账；不一致的，向经办机构提交收费记录，补记完成后重新申报",
         ))
     } else if sum.unanswered > 0 {
         Err(refusal(&format!(

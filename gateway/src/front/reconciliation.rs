@@ -2,7 +2,7 @@
 //! The aid is therefore subtracted from the amounts that the hospital sends, and added to those that it receives.
 
 use super::pay::{AnswerSubject, show_aid};
-use super::sums::{AidSum, sum_aid};
+use super::sums::{AidSum, classes_of_sums, sum_aid};
 use super::{Exchange, Front};
 use crate::answer::Answer;
 use crate::book;
@@ -18,6 +18,9 @@ use client::v1::Payment;
 const SIGNATURE_HINT: &str =
     "网关已从报文中扣除共济支付。如因 cainfo 验签失败被拒绝，请经办机构在网关设置 input_unsigned = false";
 
+/// The `stmt_rslt` of sums that agree (对账平).
+const SUMS_AGREE: &str = "0";
+
 /// The result of subtracting the aid from a request.
 pub(super) enum Correction {
     /// The platform has answered the request without the aid.
@@ -29,7 +32,8 @@ pub(super) enum Correction {
 impl Front {
     /// Passes the sums of a period (3201, 3202) without the aid.
     pub(super) async fn sums(&self, exchange: &Exchange<'_>) -> Result<Answer, GatewayError> {
-        let sum = match book::period(&exchange.data, ["stmt_begndate", "stmt_enddate"]) {
+        let days = book::period(&exchange.data, ["stmt_begndate", "stmt_enddate"]);
+        let sum = match days.clone() {
             Ok(days) => sum_aid(&exchange.ledger, &exchange.data, days).await,
             Err(error) => Err(error),
         };
@@ -38,6 +42,10 @@ impl Front {
         let mut answer =
             self.forward_without_aid(exchange, sum.map(|sum| sum.aid), "data", without_aid).await?;
         warn_of_gaps(exchange, &mut answer, &known);
+        if let Some(lost) = &known.lost {
+            let days = days.into_iter().flatten().filter(|day| lost.overlaps(std::slice::from_ref(day)));
+            report_result(exchange, &mut answer, days.collect()).await;
+        }
         Ok(answer)
     }
 
@@ -151,6 +159,16 @@ impl Front {
                 "共济账本暂时无法连接，未显示共济支付",
             ),
         }
+    }
+}
+
+/// Tells the ledger whether the platform agrees with the sums of some lost days. By that, the hospital catches up.
+async fn report_result(exchange: &Exchange<'_>, answer: &mut Answer, days: Vec<String>) {
+    let Some(result) = answer.output("stmtinfo").and_then(|info| info.text("stmt_rslt")) else { return };
+    let classes = classes_of_sums(&exchange.data);
+    if exchange.ledger.report_sums(days, &classes, result == SUMS_AGREE).await.is_err() {
+        let text = "对账结果未能记入共济账本，请稍后重新对账";
+        warn_uncertain(exchange, answer, "the ledger was not told the result of a lost day's sums", text);
     }
 }
 

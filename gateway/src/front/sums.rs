@@ -22,10 +22,19 @@ const MAX_REENTRY_DAYS: u32 = 366;
 
 /// The classes of a settlement as the ledger keeps them: "310/11/410100". One that the answer lacks is empty.
 pub(super) fn booked_as(info: &Fields) -> String {
-    let is_code = |code: &String| {
-        code.len() <= MAX_CLASS_CHARS && code.bytes().all(|byte| byte.is_ascii_alphanumeric())
-    };
-    CLASSES.map(|(name, _)| info.text(name).filter(is_code).unwrap_or_default()).join("/")
+    CLASSES.map(|(name, _)| info.text(name).filter(|code| is_class(code)).unwrap_or_default()).join("/")
+}
+
+/// The classes that a request for sums names, in the same form.
+pub(super) fn classes_of_sums(data: &Fields) -> String {
+    let class = |(own_name, name)| data.text(name).or_else(|| data.text(own_name));
+    // Sums of an unreadable class must not pass for those of all classes.
+    let code = |code: String| if is_class(&code) { code } else { "other".into() };
+    CLASSES.map(|names| class(names).map(code).unwrap_or_default()).join("/")
+}
+
+fn is_class(code: &str) -> bool {
+    code.len() <= MAX_CLASS_CHARS && code.bytes().all(|byte| byte.is_ascii_alphanumeric())
 }
 
 /// The day of a settlement or a cancellation.

@@ -1,13 +1,10 @@
 //! Temporary directories on a real disk.
 
-use runtime::{CliError, Exit};
+use runtime::{CliError, Exit, is_in_memory};
 use std::fs::{self, File, Permissions};
 use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
-
-/// The type of an in-memory file system, as `statfs` reports it.
-const TMPFS_MAGIC: i64 = 0x0102_1994;
 
 /// A directory that is deleted when this is dropped, unless it should be kept.
 #[derive(Debug)]
@@ -85,10 +82,6 @@ pub fn remove_abandoned(name: &str, parent: &Path) {
             fs::remove_dir_all(entry.path()).ok();
         }
     }
-}
-
-fn is_in_memory(path: &Path) -> bool {
-    rustix::fs::statfs(path).is_ok_and(|metadata| metadata.f_type == TMPFS_MAGIC)
 }
 
 #[cfg(test)]

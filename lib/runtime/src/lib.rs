@@ -7,10 +7,11 @@
 //! * [`help`] parses the command line, with help and errors in the language of the user.
 //! * [`removed`] has the names that a release has removed, with their successors.
 //! * [`text`] decodes the files that people have saved.
-//! * [`require_owner`] refuses to write into the folder of another user.
+//! * [`require_owner`] refuses to write into the folder of another user, and [`require_own_disk`] also into memory.
 //!
 //! This crate knows neither the node nor the contract, so the bridge is built without them.
 
+mod disk;
 mod error;
 pub mod help;
 pub mod log;
@@ -21,5 +22,6 @@ pub mod removed;
 pub mod settings;
 pub mod text;
 
+pub use disk::{IN_MEMORY_VARIABLE, is_in_memory, require_own_disk};
 pub use error::{CliError, Exit, describe_client_error, exit_of};
 pub use owner::require_owner;

@@ -11,7 +11,6 @@ use x509_parser::prelude::{ReasonCode, parse_x509_certificate, parse_x509_crl};
 /// A list that its authority has signed.
 #[derive(Clone, Debug)]
 pub struct RevocationList {
-    pub der: CertificateRevocationListDer<'static>,
     /// The issuer's name, with which the [`revocation_key`] of each of its certificates begins.
     pub issuer: Vec<u8>,
     /// The time of issue, in seconds since 1970.
@@ -73,6 +72,6 @@ impl RevocationList {
             keys.push([issuer, entry.raw_serial()].concat());
         }
         let issued = list.last_update().timestamp();
-        Some(RevocationList { der: der.clone(), issuer: issuer.to_vec(), issued, revoked, held })
+        Some(RevocationList { issuer: issuer.to_vec(), issued, revoked, held })
     }
 }

@@ -1,7 +1,7 @@
 //! The server's end of TLS, towards hospitals and browsers, and the authorities of their client certificates.
 
 use crate::config::{Identity, certificates, no_certificate, private_key};
-use crate::revocation::RevocationList;
+use crate::revocation::{RevocationList, revocation_key};
 use crate::{fast_provider, provider};
 use i18n::{Message, message};
 use rustls::client::danger::HandshakeSignatureValid;
@@ -9,7 +9,10 @@ use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls12_signature, verify_t
 use rustls::pki_types::{CertificateDer, UnixTime};
 use rustls::server::WebPkiClientVerifier;
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
-use rustls::{DigitallySignedStruct, DistinguishedName, Error, RootCertStore, ServerConfig, SignatureScheme};
+use rustls::{
+    CertificateError, DigitallySignedStruct, DistinguishedName, Error, RootCertStore, ServerConfig,
+    SignatureScheme,
+};
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
@@ -91,7 +94,8 @@ impl ServerCertificate {
 pub struct ClientAuthority {
     certificates: Vec<CertificateDer<'static>>,
     verifier: Arc<dyn ClientCertVerifier>,
-    /// The verifier reads only the first list of an issuer, so the service must also look at these.
+    /// The service must look each certificate up in these. The verifier would take the first list with the issuer's name, which
+    /// may be that of its other key.
     pub lists: Vec<RevocationList>,
 }
 
@@ -107,16 +111,17 @@ impl ClientAuthority {
         let lists = lists.transpose()?.unwrap_or_default();
 
         let builder = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider());
-        let builder = builder.with_crls(lists.iter().map(|list| list.der.clone()));
-        let verifier =
-            builder.only_check_end_entity_revocation().build().map_err(|_| no_certificate(ca_file))?;
+        let verifier = builder.build().map_err(|_| no_certificate(ca_file))?;
         Ok(ClientAuthority { certificates, verifier, lists })
     }
 
     /// Checks that a client's chain, its own certificate first, is from these authorities and valid now.
     pub fn check(&self, chain: &[CertificateDer<'_>]) -> Result<(), Error> {
         let (own, intermediates) = chain.split_first().ok_or(Error::NoCertificatesPresented)?;
-        self.verifier.verify_client_cert(own, intermediates, UnixTime::now()).map(drop)
+        self.verifier.verify_client_cert(own, intermediates, UnixTime::now())?;
+        let key = revocation_key(own).unwrap_or_default();
+        let has_list = self.lists.is_empty() || self.lists.iter().any(|list| key.starts_with(&list.issuer));
+        if has_list { Ok(()) } else { Err(CertificateError::UnknownRevocationStatus.into()) }
     }
 
     /// True if one of these authorities is among some others, or was issued by one of them.

@@ -25,8 +25,8 @@ pub use disk::{
     sync_all, sync_data, sync_log,
 };
 pub use read::{
-    FileReader, SECTOR_BYTES, has_unreadable_file, is_disk_error, is_unreadable, read, read_exact_at,
-    read_file,
+    FileReader, SECTOR_BYTES, has_unreadable_file, is_disk_error, is_unreadable, probe_files, read,
+    read_exact_at, read_file,
 };
 pub use stall::{DiskLock, may_hang, wait_for_free_threads};
 pub use task::{Task, TaskError, blocking, spawn};
@@ -57,6 +57,10 @@ pub trait SimulatedMachine: Send + Sync {
     /// Fails if some of these bytes of a file cannot be read.
     fn read(&self, _path: &Path, _bytes: Range<u64>) -> io::Result<()> {
         Ok(())
+    }
+    /// True while the disk stalls for longer than anybody waits for a thread.
+    fn stalls(&self) -> bool {
+        false
     }
     /// Makes a file or the entries of a folder durable.
     fn sync(&self, path: &Path) -> io::Result<()>;

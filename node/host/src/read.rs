@@ -96,6 +96,14 @@ pub fn has_unreadable_file(folder: &Path) -> bool {
     })
 }
 
+/// Syncs each file below a folder, and reads its first byte past the page cache. It hangs while the disk does.
+pub fn probe_files(folder: &Path) -> io::Result<()> {
+    files_below(folder).try_for_each(|path| {
+        read_from_disk(&path, 0)?;
+        crate::sync_data(&File::open(&path)?, &path)
+    })
+}
+
 fn check_simulated(path: &Path, bytes: Range<u64>) -> io::Result<()> {
     current().map_or(Ok(()), |machine| machine.read(path, bytes))
 }

@@ -22,6 +22,7 @@ pub fn start_thread<T: Send + 'static>(
     };
     match current() {
         None => drop(thread::Builder::new().name(name.into()).spawn(work)?),
+        Some(machine) if machine.stalls() => drop(work),
         Some(_) => work(),
     }
     Ok(result)

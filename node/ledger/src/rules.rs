@@ -138,6 +138,8 @@ mod replace_institution;
 mod report_caught_up;
 mod report_export;
 mod report_lost_bill;
+mod report_repeated;
+mod report_sums;
 mod return_payout;
 mod reverse;
 mod reverse_payment;
@@ -360,6 +362,8 @@ verbs! {
     ReportCaughtUp in report_caught_up,
     ReportLostBill in report_lost_bill,
     WithdrawRecovery in withdraw_recovery,
+    ReportRepeated in report_repeated,
+    ReportSums in report_sums,
 }
 
 /// Refuses unless the condition holds.

@@ -37,6 +37,7 @@ mod booking;
 mod by_area;
 mod by_party;
 mod case;
+mod catch_up;
 mod clearing;
 mod debt;
 mod entry;
@@ -72,6 +73,7 @@ pub use booking::{Areas, Booked, BookingName, BookingRecord, MoveRecord};
 use by_party::PartyKey;
 pub use by_party::Selection;
 pub use case::{CaseRecord, CaseState, PortabilityRecord};
+pub use catch_up::{ProgramReport, SumsReport};
 pub(crate) use clearing::min_of;
 pub use clearing::{
     ClearingRecord, ObligationRecord, PeriodRecord, PrepaymentRecord, Recall, Scope, TallyRecord, Use,
@@ -287,6 +289,10 @@ pub struct State {
     pub debt_changes: Map<Position, DebtChange>,
     /// The last revision of each bill that has asked for more aid, and has moved no money.
     pub shortfalls: EvictableMap<(Issuer, Reference), Shortfall>,
+    /// The programs of provinces and areas that repeat their work after a restore, by their names.
+    pub program_reports: Map<(crate::command::Caller, Reference), ProgramReport>,
+    /// The comparisons of each institution's sums for days that a restore has lost, the oldest first.
+    pub sums_reports: EvictableMap<Institution, Vec<SumsReport>>,
 
     // Indexes, which can be rebuilt from the records. Each has a line in `schema::INDEX_SPECS`.
     /// Pairs of payer and payee that owe each other something in a month.

@@ -38,7 +38,7 @@ fn a_province_catches_up_with_each_restore_until_it_reports() {
 }
 
 #[test]
-fn an_institution_catches_up_until_its_own_file_is_entered() {
+fn an_institution_catches_up_until_its_own_report() {
     let mut stage = Stage::new();
     run(&mut stage, &["world", "activate-rules level=9"]);
     let file = "report-caught-up province=41 by=hospital";
@@ -153,4 +153,33 @@ fn a_second_restore_does_not_hide_a_loss_that_a_province_has_not_entered() {
     assert_eq!([losses[&32], losses[&41]], [second, first]);
     let (third, losses) = pay_and_restore(&["wait 1h", "report-caught-up province=41"]);
     assert_eq!([losses[&32], losses[&41]], [second, third]);
+}
+
+#[test]
+fn an_institution_has_caught_up_while_its_sums_agree_for_every_lost_day() {
+    let mut stage = Stage::new();
+    run(&mut stage, &["world", "insure anna employee zhengzhou 500", "activate-rules level=10"]);
+    run(&mut stage, &["wait 1h", "settle beneficiary=anna institution=hospital amount=1"]);
+    let first = stage.now.day();
+    run(&mut stage, &["wait 1d", "tick"]);
+    let restore = restore(&mut stage);
+    for (day, classes, agree, is_awaited) in [
+        (first, "310", "yes", true),
+        (first.next(), "310", "yes", false),
+        (first, "390", "no", true),
+        (first, "310", "yes", true),
+        (first, "390", "yes", false),
+        (first.next(), "390", "no", true),
+        (first.next(), "//", "yes", false),
+    ] {
+        let (year, month, date) = day.civil();
+        let report = format!(
+            "report-sums day={year}-{month:02}-{date:02} classes={classes} agree={agree} by=hospital"
+        );
+        run(&mut stage, &[&report]);
+        let hospital = institution("hospital").expect("a code");
+        assert_eq!(restore.awaits_sums(&stage.state, hospital), is_awaited, "after {report}");
+    }
+    let restore = self::restore(&mut stage);
+    assert!(restore.awaits_sums(&stage.state, institution("hospital").expect("a code")));
 }

@@ -11,7 +11,7 @@
 //! reports what is durable on its disk when nodes compare their clocks, because a leader counts its
 //! own disk towards a quorum without sending a message.
 //!
-//! A promise is forgotten when the node that received it stops. `docs/replace-node.md` explains the
+//! A promise is forgotten when the node that received it stops, unless it is that of an only voter. `docs/replace-node.md` explains the
 //! consequences for operators.
 
 use super::types::{NodeId, VoteBytes};

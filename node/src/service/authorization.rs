@@ -216,18 +216,25 @@ async fn refresh_register(shared: &Shared, identity: &Identity, callers: &[Calle
 }
 
 /// Checks for each transaction if the sender may send it.
+///
+/// Staff `may_give` only through a desk, which asks a second person about a large gift.
 pub(super) async fn authorize_transactions(
     shared: &Shared,
     identity: &Identity,
     transactions: &[Transaction],
+    may_give: bool,
 ) -> Result<Vec<bool>, Status> {
     if identity.is_agency() {
         let callers: Vec<Caller> = transactions.iter().map(|transaction| transaction.caller).collect();
         refresh_register(shared, identity, &callers).await?;
     }
     // A node that lags, or is still empty, must not take the level for a lower one.
-    let needs_system_from =
-        |transaction: &Transaction| transaction.call.needs_system_from(&transaction.caller);
+    let needs_system_from = |transaction: &Transaction| {
+        let needs_desk = !may_give && transaction.call.is_gift();
+        needs_desk
+            .then_some(::ledger::level::GIFTS_AT_DESKS)
+            .or(transaction.call.needs_system_from(&transaction.caller))
+    };
     if identity.is_staff() && transactions.iter().any(|transaction| needs_system_from(transaction).is_some())
     {
         shared.wait_until_fresh(None).await?;
@@ -246,13 +253,13 @@ pub(super) async fn authorize_transactions(
     Ok(retry(|attempt| ready(overlap(transactions, |transaction| may_send(attempt, transaction)))).await)
 }
 
-/// Refuses a transaction that the sender may not send.
+/// Refuses the dry run of a transaction that the sender may not send, not even through a desk.
 pub(super) async fn authorize_transaction(
     shared: &Shared,
     identity: &Identity,
     transaction: &Transaction,
 ) -> Result<(), Status> {
-    if authorize_transactions(shared, identity, std::slice::from_ref(transaction)).await? == [true] {
+    if authorize_transactions(shared, identity, std::slice::from_ref(transaction), true).await? == [true] {
         return Ok(());
     }
     Err(unauthorized_transaction(identity))

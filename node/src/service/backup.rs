@@ -111,7 +111,7 @@ fn write_backup(
 /// Sends the log entries from an index on, up to the last one that is applied now.
 pub(super) fn read_log(
     shared: &Arc<Shared>,
-    from: u64,
+    pb::ReadLogRequest { from, last_entry }: pb::ReadLogRequest,
     origin: Origin,
 ) -> Result<BoxStream<'static, Result<pb::ReadLogResponse, Status>>, Status> {
     let cluster = require_cluster(shared)?;
@@ -121,6 +121,10 @@ pub(super) fn read_log(
     let first = pb::ReadLogResponse { until, digest, cluster, entries: Vec::new() };
     let reader = JournalReader::new(shared, origin);
     long_answer::open(&shared.limits.answers, origin, Kind::Backup, async move |sender| {
+        // The caller learns from `until` that this node has not got that far.
+        if from <= until + 1 {
+            reader.check_last_entry(last_entry).await?;
+        }
         sender.send(first).await?;
         let mut next = from.max(1);
         while next <= until {

@@ -262,7 +262,7 @@ impl pb::cluster_server::Cluster for ClusterService {
 
     async fn read_log(&self, request: Request<pb::ReadLogRequest>) -> Reply<Self::ReadLogStream> {
         let origin = Origin::of(request.extensions());
-        super::backup::read_log(&self.shared, request.get_ref().from, origin).map(Response::new)
+        super::backup::read_log(&self.shared, request.into_inner(), origin).map(Response::new)
     }
 
     async fn diagnose(&self, _request: Request<pb::DiagnoseRequest>) -> Reply<pb::DiagnoseResponse> {

@@ -36,7 +36,8 @@ pub(super) fn feed(
     let origin = Origin::of(request.extensions());
     let viewer = Viewer::of(request)?;
     viewer.record_access(shared, "the feed");
-    subscription::open(shared, origin, request.get_ref().from_index, FeedEncoder { viewer })
+    let pb::FeedRequest { from_index, last_entry } = request.get_ref().clone();
+    subscription::open(shared, origin, from_index, last_entry, FeedEncoder { viewer })
 }
 
 /// Encodes the feed of one viewer.
@@ -50,7 +51,7 @@ impl StreamEncoder for FeedEncoder {
     const PAGES_REPORT_PROGRESS: bool = true;
 
     fn heartbeat(committed: u64, next: u64) -> pb::FeedResponse {
-        pb::FeedResponse { events: Vec::new(), next, committed, more: false }
+        pb::FeedResponse { next, committed, ..Default::default() }
     }
 
     fn encode_page(&self, state: &State, page: &JournalPage) -> Result<Vec<pb::FeedResponse>, Status> {
@@ -64,7 +65,11 @@ impl StreamEncoder for FeedEncoder {
         if self.viewer.identity().is_loader() {
             events = events.into_iter().filter_map(only_postings).collect();
         }
-        Ok(split_into_messages(events, page.covered, page.next, MAX_MESSAGE_BYTES))
+        let mut messages = split_into_messages(events, page.covered, page.next, MAX_MESSAGE_BYTES);
+        if let Some((message, entry)) = messages.last_mut().zip(page.entries.last()) {
+            message.last_entry = entry.batch.mark(entry.index);
+        }
+        Ok(messages)
     }
 }
 
@@ -93,13 +98,14 @@ fn split_into_messages(
         {
             let next = event.index;
             let more = last.index == event.index;
-            messages.push(pb::FeedResponse { events: std::mem::take(&mut pending), next, committed, more });
+            let events = std::mem::take(&mut pending);
+            messages.push(pb::FeedResponse { events, more, ..FeedEncoder::heartbeat(committed, next) });
             bytes = 0;
         }
         bytes += length;
         pending.push(event);
     }
-    messages.push(pb::FeedResponse { events: pending, next, committed, more: false });
+    messages.push(pb::FeedResponse { events: pending, ..FeedEncoder::heartbeat(committed, next) });
     messages
 }
 

@@ -14,13 +14,14 @@ use crate::propose::{Admission, RETRY_AFTER};
 use crate::service::shared::Shared;
 use crate::trust::identity::Identity;
 use crate::trust::seal::{MessageSeal, check_canonical_form};
-use ::ledger::{Answer, RequestId, Sender, Transaction};
+use ::ledger::{Answer, Call, Caller, Province, RequestId, Sender, Transaction};
 use bytes::{Bytes, BytesMut};
 use prost::Message;
 use proto::status;
 use proto::v1::{self as pb, Reason};
 use state::batch::Answers;
 use state::batch::SealedTransactions;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant, UNIX_EPOCH};
 use tonic::{Request, Status};
@@ -37,6 +38,8 @@ pub(super) struct Submitter {
     origin: Origin,
     identity: Identity,
     sender: Sender,
+    /// True if a desk sends for a member of staff.
+    is_at_desk: bool,
 }
 
 /// The reason why a transaction has no answer from the ledger.
@@ -220,7 +223,8 @@ impl Submitter {
         let origin = Origin::of(request.extensions());
         let identity = Identity::of(request.extensions())?.within_message(request.metadata());
         let sender = sender_of(&identity, request.metadata())?;
-        Ok(Submitter { shared: shared.clone(), origin, identity, sender })
+        let is_at_desk = request.metadata().contains_key(proto::ON_BEHALF_OF);
+        Ok(Submitter { shared: shared.clone(), origin, identity, sender, is_at_desk })
     }
 
     /// Returns the encoded result of a message with one transaction.
@@ -322,7 +326,8 @@ impl Submitter {
 
         // Authorization may wait for the leader: an agency speaks for the institutions in its area, and so
         // needs the newest register.
-        let authorized = authorize_transactions(shared, identity, &submission.transactions).await;
+        let authorized =
+            authorize_transactions(shared, identity, &submission.transactions, self.is_at_desk).await;
         let authorized =
             authorized.map_err(|status| status::reason_of(&status).unwrap_or(Reason::NoLeader))?;
         // A refusal for the rule level is final, so it must not come from a node that only lags.
@@ -339,6 +344,10 @@ impl Submitter {
         let mut authorized = authorized.into_iter();
         submission.retain(|transaction, signed| {
             if authorized.next() != Some(true) {
+                if identity.is_staff() && !self.is_at_desk && transaction.call.is_gift() {
+                    let problem = "is a member of staff, who sends a gift through the desk, where a large one gets an approver";
+                    return Err(wire::BadField::new("caller", problem).into());
+                }
                 return Err(SubmitError::Unauthorized(identity.clone()));
             }
             check_rule_level(&shared.state, &transaction.call)?;
@@ -365,8 +374,42 @@ impl Submitter {
                 None => Ok(()),
             });
         }
+        self.screen_reports(submission).await?;
         self.screen_for_panics(submission).await?;
         Ok((permit, seal.unwrap_or_default()))
+    }
+
+    /// Removes a province's report that it has caught up, unless its checklist is done. The contract knows of no restore.
+    async fn screen_reports(&self, submission: &mut Submission) -> Result<(), Reason> {
+        let reporter = |transaction: &Transaction| match (transaction.caller, &transaction.call) {
+            (Caller::Province(province), Call::ReportCaughtUp(report)) if !report.withdrawn => Some(province),
+            _ => None,
+        };
+        let provinces: BTreeSet<_> = submission.transactions.iter().filter_map(reporter).collect();
+        if provinces.is_empty() {
+            return Ok(());
+        }
+        let shared = &self.shared;
+        let reason = |status| status::reason_of(&status).unwrap_or(Reason::NoLeader);
+        shared.wait_until_fresh(None).await.map_err(reason)?;
+        let early = shared.read(|state| {
+            let Some(restore) = shared.restore.get(state) else { return BTreeSet::new() };
+            let is_early = |province: &Province| {
+                restore.is_catching_up(state, *province)
+                    && restore.checklist(state, *province).is_some_and(|checklist| !checklist.is_done())
+            };
+            provinces.iter().copied().filter(is_early).collect()
+        });
+        let early = early.await.map_err(reason)?;
+        submission.retain(|transaction, _| match reporter(transaction) {
+            Some(province) if early.contains(&province) => Err(wire::BadField::new(
+                "report_caught_up",
+                "is too early: gongji catch-up shows what is left",
+            )
+            .into()),
+            _ => Ok(()),
+        });
+        Ok(())
     }
 
     /// Removes the transactions whose rules would panic, if this version is known to have such a bug.

@@ -64,6 +64,34 @@ impl JournalReader {
         let _turn = self.shared.limits.journal_reads.turn(self.origin).await;
         self.shared.read_journal(from, max_bytes, convert).await
     }
+
+    /// Refuses a reader whose last entry is not in this log, although its index is. Waits until this node has applied that index.
+    pub(super) async fn check_last_entry(&self, mark: String) -> Result<(), Status> {
+        if mark.is_empty() {
+            return Ok(());
+        }
+        let index = mark.split_once('-').and_then(|(index, _)| index.parse::<u64>().ok());
+        let index =
+            index.ok_or_else(|| status::bad_field("last_entry", "must be a value that a node has sent"))?;
+        let mut applied = self.shared.applied.clone();
+        let has_applied = applied.wait_for(|applied| *applied >= index).await.is_ok();
+        if !has_applied {
+            return Err(status::status(Reason::NodeStopping, ""));
+        }
+        let is_kept = self.read(index, 0, move |_, page| {
+            Ok(page.next <= index
+                || page.entries.first().is_some_and(|entry| entry.batch.mark(entry.index) == mark))
+        });
+        match is_kept.await {
+            Ok(false) => {
+                let message = format!("entry {index} is another one than this reader has seen");
+                Err(status::status(Reason::IndexInFuture, &message))
+            }
+            // A node that no longer has the entry cannot compare it.
+            Err(error) if status::reason_of(&error) != Some(Reason::IndexCompacted) => Err(error),
+            _ => Ok(()),
+        }
+    }
 }
 
 impl Drop for JournalReader {
@@ -78,6 +106,7 @@ pub(super) fn open<T: StreamEncoder>(
     shared: &Arc<Shared>,
     origin: Origin,
     from: Option<u64>,
+    last_entry: String,
     encoder: T,
 ) -> Result<BoxStream<'static, Result<T::Message, Status>>, Status> {
     let applied = *shared.applied.borrow();
@@ -88,9 +117,13 @@ pub(super) fn open<T: StreamEncoder>(
     check_not_rolled_back(shared, from)?;
     let reader = JournalReader::new(shared, origin);
     long_answer::open(&shared.limits.answers, origin, Kind::Subscription, async move |subscriber| {
+        let stream = async {
+            reader.check_last_entry(last_entry).await?;
+            stream_entries(&reader, Arc::new(encoder), from, subscriber).await
+        };
         tokio::select! {
             biased;
-            result = stream_entries(&reader, Arc::new(encoder), from, subscriber) => result,
+            result = stream => result,
             status = fail_if_in_future(&reader.shared, from) => Err(status),
         }
     })

@@ -46,7 +46,8 @@ pub(super) fn watch(
         max_message_bytes: max_message_bytes(request),
     };
     watch.viewer.record_access(shared, "the journal");
-    let mut response = Response::new(subscription::open(shared, origin, options.from_index, watch)?);
+    let mut response =
+        Response::new(subscription::open(shared, origin, options.from_index, String::new(), watch)?);
     if by_party {
         response.metadata_mut().insert(proto::FILTER, MetadataValue::from_static(proto::BY_PARTY));
     }

@@ -47,6 +47,7 @@ impl PromiseCheck {
     /// Asks the members at the start and after each suspicion. `checked` is true while this node may take
     /// part in consensus. Returns a fault if the node has lost a promise.
     pub async fn run(&self, checked: watch::Sender<bool>) -> Fault {
+        self.consensus.recall_promise_of_only_voter();
         let mut quiet_period = Duration::ZERO;
         loop {
             if let Some(fault) = self.forgotten_promise().await {
@@ -128,7 +129,12 @@ impl PromiseCheck {
 
     fn wrong_directory(&self, what: String) -> Fault {
         let path = self.data_dir.with(|dir| dir.path.clone()).unwrap_or_default();
-        let replacement = replacement_hint(self.consensus.status().node);
+        let status = self.consensus.status();
+        let replacement = if status.voters.iter().eq([&status.node]) {
+            "no other node votes, so stop all nodes, and run gongji recover with their data directories (see docs/restore.md)".into()
+        } else {
+            replacement_hint(status.node)
+        };
         let hint = format!("mount the newest data directory of this node; if it is lost: {replacement}");
         Fault::WrongDirectory { path, what, hint }
     }

@@ -215,11 +215,14 @@ fn stands_for(name: &Name, caller: &Caller, area: impl Fn() -> Option<[ledger::A
     }
 }
 
-/// True if a province's platform sends the bill of one of its insurers. It acts for them in nothing else.
-fn presents_premium(name: &Name, transaction: &Transaction) -> bool {
-    match (name, transaction.caller, &transaction.call) {
-        (Name::Job(Job::Gateway(own)), Caller::Agency(area), ledger::Call::ReviseBill(_)) => {
-            *own == area.province().code()
+/// True if a province's platform sends the bill of one of its insurers, or reports that it has sent its bills again. It acts for
+/// no agency in anything else.
+fn is_for_platform(name: &Name, transaction: &Transaction) -> bool {
+    let Name::Job(Job::Gateway(own)) = name else { return false };
+    match (transaction.caller, &transaction.call) {
+        (Caller::Agency(area), ledger::Call::ReviseBill(_)) => *own == area.province().code(),
+        (Caller::Province(province), ledger::Call::ReportRepeated(report)) => {
+            *own == province.code() && report.program.as_str() == ledger::query::catch_up::BILLS
         }
         _ => false,
     }
@@ -475,7 +478,7 @@ impl Identity {
         area: impl Fn() -> Option<[ledger::Area; 2]>,
     ) -> bool {
         self.has_name(|name| {
-            presents_premium(name, transaction)
+            is_for_platform(name, transaction)
                 || stands_for(name, &transaction.caller, &area)
                     && match name {
                         Name::Job(job) => is_part_of(job, transaction, needs_system),

@@ -30,6 +30,11 @@ struct BatchInner {
 }
 
 impl Batch {
+    /// Identifies these bytes as the log entry with an index, so that a reader can later ask whether the log still has it.
+    pub fn mark(&self, index: u64) -> String {
+        format!("{index}-{:08x}", crc32fast::hash(self.bytes()))
+    }
+
     /// Creates a batch with the leader's timestamp.
     pub fn new(stamp: Stamp, transactions: impl Into<SealedTransactions>) -> Batch {
         let sealed = transactions.into();

@@ -3,14 +3,15 @@
 //! A *generation* is a folder `sm/gen-N/` with a store, and the file `sm/CURRENT` names the valid one. A rebuild and the
 //! install of a snapshot each build a new generation, and then switch to it atomically.
 //!
-//! sled can return old data, lose keys or hang. A thread with a watchdog therefore opens the generation, and it is accepted
-//! only if the digests of all parts add up to its manifest. Otherwise it is moved to `quarantine/`, and a new one is built
-//! from the newest snapshot. Raft then replays the log from there.
+//! sled can return old data, lose keys or hang. A generation is therefore opened under a [`watchdog`], and is accepted only if
+//! the digests of all parts add up to its manifest. Otherwise it is moved to `quarantine/`, and a new one is built from the
+//! newest snapshot. Raft then replays the log from there.
 
 mod index_build;
 mod indexes;
 pub(crate) mod load;
 pub mod salvage;
+mod watchdog;
 
 use crate::poison::Poison;
 use crate::snapshot::source::PartSource;
@@ -18,23 +19,14 @@ use crate::snapshot::{self, Snapshot};
 use crate::store::Store;
 use crate::store::manifest::Manifest;
 use crate::store::reader::CheckpointReader;
-use crate::{Applied, StateSettings, Steps, files};
+use crate::{Applied, StateSettings, files};
 use host::fault::Fault;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::mpsc::RecvTimeoutError;
-use std::time::{Duration, Instant};
+use watchdog::RecoveryError;
 
 /// The number of quarantined generations that are kept.
 const MAX_QUARANTINED: usize = 4;
-/// The longest wait for another process that is closing sled.
-const BUSY_TIMEOUT: Duration = Duration::from_secs(10);
-const BUSY_RETRY_INTERVAL: Duration = Duration::from_millis(50);
-/// The interval at which the watchdog looks for progress.
-const WATCHDOG_INTERVAL: Duration = Duration::from_millis(200);
-/// sled reads all its files before it shows progress. The watchdog waits one more timeout for each such number of bytes.
-const BYTES_PER_OPEN_TIMEOUT: u64 = 1 << 30;
 /// The end of the recovery note for a rebuild.
 const REBUILT: &str = "rebuilt from the newest snapshot and the log";
 
@@ -105,7 +97,7 @@ pub(crate) fn open(
             notes.push(format!("{} {what}: {REBUILT}", dir.join("sm").join("CURRENT").display()));
             None
         }
-        Current::Generation(number) => match open_with_watchdog(dir, number, settings, poison) {
+        Current::Generation(number) => match watchdog::open(dir, number, settings, poison) {
             Ok(verified) => Some(verified),
             Err(RecoveryError::Fault(fault)) => return Err(fault),
             Err(RecoveryError::Rebuild(reason)) => {
@@ -275,101 +267,6 @@ pub(crate) fn read_current(dir: &Path) -> Result<Current, Fault> {
 
 fn generation_number(name: &str) -> Option<u64> {
     name.strip_prefix("gen-")?.split('.').next()?.parse().ok()
-}
-
-/// The reason for which a generation is not used.
-enum RecoveryError {
-    /// The data may be fine, but the node cannot continue.
-    Fault(Fault),
-    /// The generation is damaged for this reason, and must be rebuilt.
-    Rebuild(String),
-}
-
-/// Opens a generation in a thread of its own, and verifies its digests. Gives up if the thread
-/// makes no progress.
-fn open_with_watchdog(
-    dir: &Path,
-    number: u64,
-    settings: &StateSettings,
-    poison: &Arc<Poison>,
-) -> Result<Generation, RecoveryError> {
-    let folder = generation_dir(dir, number);
-    let progress = Arc::new(AtomicU64::new(0));
-    let opened = {
-        let folder = folder.clone();
-        let progress = progress.clone();
-        let settings = settings.clone();
-        let poison = poison.clone();
-        host::start_thread("open-state", move || {
-            open_generation(&folder, number, &settings, &poison, &progress)
-        })
-    };
-    let opened = opened.map_err(|e| RecoveryError::Fault(Fault::io("start thread", &folder, e)))?;
-    let sled_bytes = files::tree_bytes(&folder.join("index"));
-    let timeout = settings.open_timeout * (1 + (sled_bytes / BYTES_PER_OPEN_TIMEOUT) as u32);
-    let mut seen_steps = 0;
-    let mut last_progress = Instant::now();
-    loop {
-        match opened.recv_timeout(WATCHDOG_INTERVAL) {
-            Ok(result) => return result,
-            Err(RecvTimeoutError::Disconnected) => {
-                return Err(RecoveryError::Rebuild("sled panicked".into()));
-            }
-            Err(RecvTimeoutError::Timeout) => {
-                let steps = progress.load(Ordering::Relaxed);
-                if steps != seen_steps {
-                    seen_steps = steps;
-                    last_progress = Instant::now();
-                } else if last_progress.elapsed() > timeout {
-                    return Err(RecoveryError::Rebuild(format!("no progress for {} s", timeout.as_secs())));
-                }
-            }
-        }
-    }
-}
-
-/// Opens a generation, and counts each step in `progress` for the watchdog.
-fn open_generation(
-    folder: &Path,
-    number: u64,
-    settings: &StateSettings,
-    poison: &Arc<Poison>,
-    progress: &Arc<AtomicU64>,
-) -> Result<Generation, RecoveryError> {
-    let classify = |fault: Fault| match fault {
-        Fault::Outdated { .. } => RecoveryError::Fault(fault),
-        _ if fault.is_passing() => RecoveryError::Fault(fault),
-        damage => RecoveryError::Rebuild(damage.to_string()),
-    };
-    let mut on_progress = || {
-        progress.fetch_add(1, Ordering::Relaxed);
-    };
-    let started = Instant::now();
-    let store = loop {
-        match Store::open(folder, number, settings.store_cache_bytes) {
-            Ok(store) => break store,
-            Err(fault) if Store::is_busy(&fault) && started.elapsed() < BUSY_TIMEOUT => {
-                on_progress();
-                std::thread::sleep(BUSY_RETRY_INTERVAL);
-            }
-            Err(fault) if Store::is_busy(&fault) => return Err(RecoveryError::Fault(fault)),
-            Err(fault) => return Err(classify(fault)),
-        }
-    };
-    if store.is_marked_damaged() {
-        return Err(RecoveryError::Rebuild("a part could not be read".into()));
-    }
-
-    let progress = progress.clone();
-    let outer_steps = settings.steps.clone();
-    let steps = Steps::new(move |step| {
-        progress.fetch_add(1, Ordering::Relaxed);
-        outer_steps.at(step);
-    });
-    let manifest = store.recover(&steps).map_err(classify)?;
-    let settings = StateSettings { steps, ..settings.clone() };
-    let loaded = Generation::load(store.into(), manifest, &settings, poison, &mut on_progress);
-    loaded.and_then(|generation| generation.with_keys(&settings)).map_err(classify)
 }
 
 /// Removes all generations but the current one, and old ones from the quarantine.

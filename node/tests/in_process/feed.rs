@@ -460,7 +460,11 @@ async fn a_node_that_is_cut_off_sends_what_it_has_and_says_so() {
     leader.kill().await;
 
     let mut stub = LedgerClient::connect(address(&follower)).await.expect("it listens");
-    let mut feed = stub.feed(pb::FeedRequest { from_index: Some(1) }).await.expect("a feed").into_inner();
+    let mut feed = stub
+        .feed(pb::FeedRequest { from_index: Some(1), ..Default::default() })
+        .await
+        .expect("a feed")
+        .into_inner();
     let mut watch = stub.watch(pb::WatchRequest::default()).await.expect("a watch").into_inner();
     let mut next = 0;
     let ends = async {

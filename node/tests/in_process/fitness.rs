@@ -190,6 +190,8 @@ async fn a_node_that_has_long_had_no_leader_refuses_to_wait_for_news() {
         [watch, feed].map(|status| proto::status::reason_of(&status)),
         [Some(pb::Reason::NoLeader); 2]
     );
-    stub.feed(pb::FeedRequest { from_index: Some(1) }).await.expect("it sends what it has");
+    stub.feed(pb::FeedRequest { from_index: Some(1), ..Default::default() })
+        .await
+        .expect("it sends what it has");
     left.kill().await;
 }

@@ -771,7 +771,7 @@ pub struct Transaction {
     /// The call. Exactly one is required.
     #[prost(
         oneof = "transaction::Call",
-        tags = "10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, 63, 64, 65, 66, 67, 68, 69, 70, 71, 72, 73, 74, 75, 76, 77, 78, 79, 80, 81, 82, 83, 84, 85, 86, 87, 88, 91, 92, 93, 94, 95, 96, 97, 98, 99"
+        tags = "10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, 63, 64, 65, 66, 67, 68, 69, 70, 71, 72, 73, 74, 75, 76, 77, 78, 79, 80, 81, 82, 83, 84, 85, 86, 87, 88, 91, 92, 93, 94, 95, 96, 97, 98, 99, 100, 101"
     )]
     pub call: ::core::option::Option<transaction::Call>,
 }
@@ -1052,6 +1052,12 @@ pub mod transaction {
         /// Withdraws a recovery, as after an appeal.
         #[prost(message, tag = "99")]
         WithdrawRecovery(super::WithdrawRecovery),
+        /// Says that a program has repeated what a restore has lost of its work.
+        #[prost(message, tag = "100")]
+        ReportRepeated(super::ReportRepeated),
+        /// Says whether an institution's sums of a lost day agree with the platform's.
+        #[prost(message, tag = "101")]
+        ReportSums(super::ReportSums),
     }
 }
 impl ::prost::Name for Transaction {
@@ -3564,8 +3570,8 @@ impl ::prost::Name for SetPersonKeys {
     }
 }
 /// Says that a province has entered again what a restore has lost. Until then, its gateways hold each
-/// cancellation that may concern a lost payment. They go on doing so for each institution whose file `gongji reenter` has
-/// not entered. From an institution, it only says that its file was entered.
+/// cancellation that may concern a lost payment. `gongji catch-up` sends it. From rule level 10 on, nodes take it from
+/// a province only when its checklist is done. From an institution, it takes the place of sums that agree.
 /// It has no event. Needs rule level 9.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ReportCaughtUp {
@@ -3624,6 +3630,51 @@ impl ::prost::Name for WithdrawRecovery {
     }
     fn type_url() -> ::prost::alloc::string::String {
         "/gongji.v1.WithdrawRecovery".into()
+    }
+}
+/// Says that a program of a province or an area has repeated what a restore has lost of its work. After its first report,
+/// the province waits for that program after every restore. It has no event. Needs rule level 10.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ReportRepeated {
+    /// The name of the program. "bills" stands for the platform, and is always waited for.
+    #[prost(string, tag = "1")]
+    pub program: ::prost::alloc::string::String,
+    /// The `restored_at` of that restore, to the millisecond. Absent if the ledger was never restored.
+    #[prost(message, optional, tag = "2")]
+    pub restored_at: ::core::option::Option<::prost_types::Timestamp>,
+}
+impl ::prost::Name for ReportRepeated {
+    const NAME: &'static str = "ReportRepeated";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.ReportRepeated".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.ReportRepeated".into()
+    }
+}
+/// Says whether an institution's sums (3201) of a day that a restore has lost agree with the platform's. Gateways send it.
+/// It has no event. Needs rule level 10.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ReportSums {
+    /// The day: "2027-01-05".
+    #[prost(string, tag = "1")]
+    pub day: ::prost::alloc::string::String,
+    /// The classes of the sums, such as "310/11/410100". "//" stands for all.
+    #[prost(string, tag = "2")]
+    pub classes: ::prost::alloc::string::String,
+    /// True if they agree.
+    #[prost(bool, tag = "3")]
+    pub agree: bool,
+}
+impl ::prost::Name for ReportSums {
+    const NAME: &'static str = "ReportSums";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.ReportSums".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.ReportSums".into()
     }
 }
 /// The kinds of insurance (insutype) in the scheme.
@@ -12169,6 +12220,9 @@ pub struct GetRestoreRequest {
     /// The institution whose lost bills the answer lists. It may be empty.
     #[prost(string, tag = "2")]
     pub institution: ::prost::alloc::string::String,
+    /// The province whose checklist the answer has, by its two digits. It may be empty.
+    #[prost(string, tag = "3")]
+    pub province: ::prost::alloc::string::String,
 }
 impl ::prost::Name for GetRestoreRequest {
     const NAME: &'static str = "GetRestoreRequest";
@@ -12181,7 +12235,7 @@ impl ::prost::Name for GetRestoreRequest {
     }
 }
 /// The last restore.
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 pub struct GetRestoreResponse {
     /// The origin of the answer.
     #[prost(message, optional, tag = "1")]
@@ -12201,7 +12255,7 @@ impl ::prost::Name for GetRestoreResponse {
     }
 }
 /// A restore of the ledger from a backup, or from the nodes that were left.
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 pub struct Restore {
     /// Its time, by the clock of the machine that has done it.
     #[prost(message, optional, tag = "1")]
@@ -12220,9 +12274,19 @@ pub struct Restore {
     /// The time at which the province of the request's institution has withdrawn its report. Older files of tills may lack cancellations.
     #[prost(message, optional, tag = "5")]
     pub withdrawn_at: ::core::option::Option<::prost_types::Timestamp>,
-    /// True until the file of the request's institution is entered. Gateways treat it as catching up, also after its province has reported.
+    /// True until the sums of the request's institution agree with the platform's for the lost days. Gateways treat it as catching up,
+    /// also after its province has reported.
     #[prost(bool, tag = "6")]
     pub awaits_file: bool,
+    /// The first log index that was lost. 0 if the ledger was below rule level 10, at which no program repeats its work.
+    #[prost(uint64, tag = "7")]
+    pub lost_from_index: u64,
+    /// The first log index after the lost ones, at which the restored cluster has begun.
+    #[prost(uint64, tag = "8")]
+    pub resumed_index: u64,
+    /// What the request's province must do to catch up. Absent below rule level 10.
+    #[prost(message, optional, tag = "9")]
+    pub checklist: ::core::option::Option<Checklist>,
 }
 impl ::prost::Name for Restore {
     const NAME: &'static str = "Restore";
@@ -12232,6 +12296,55 @@ impl ::prost::Name for Restore {
     }
     fn type_url() -> ::prost::alloc::string::String {
         "/gongji.v1.Restore".into()
+    }
+}
+/// What a province must do to catch up after a restore.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct Checklist {
+    /// The programs that repeat their work, such as desks and daily jobs.
+    #[prost(message, repeated, tag = "1")]
+    pub programs: ::prost::alloc::vec::Vec<ProgramReport>,
+    /// True if the platform has reported that it has sent its bills again, or the sums of all institutions agree.
+    #[prost(bool, tag = "2")]
+    pub has_bills: bool,
+    /// The first 100 institutions whose sums have not agreed yet. Empty if the platform has reported.
+    #[prost(string, repeated, tag = "3")]
+    pub late_institutions: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// True if the province has a book of its own, which has not agreed with the ledger since the last of those reports.
+    #[prost(bool, tag = "4")]
+    pub awaits_book: bool,
+}
+impl ::prost::Name for Checklist {
+    const NAME: &'static str = "Checklist";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.Checklist".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.Checklist".into()
+    }
+}
+/// A program that repeats its work after a restore.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ProgramReport {
+    /// Its province by two digits, or its area by six.
+    #[prost(string, tag = "1")]
+    pub office: ::prost::alloc::string::String,
+    /// Its name.
+    #[prost(string, tag = "2")]
+    pub program: ::prost::alloc::string::String,
+    /// True once it has reported for the last restore.
+    #[prost(bool, tag = "3")]
+    pub has_repeated: bool,
+}
+impl ::prost::Name for ProgramReport {
+    const NAME: &'static str = "ProgramReport";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.ProgramReport".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.ProgramReport".into()
     }
 }
 /// The kind of an entry with a reference.
@@ -17120,11 +17233,15 @@ impl ::prost::Name for Decision {
     }
 }
 /// A request for the events that concern the client.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct FeedRequest {
     /// The first index. 0 and 1 stand for the beginning. If absent, only new events are sent.
     #[prost(uint64, optional, tag = "1")]
     pub from_index: ::core::option::Option<u64>,
+    /// The last `last_entry` that the reader has got, if any. The feed is refused with INDEX_IN_FUTURE if the log now has another
+    /// entry in that place, as after the disk of an only voter was reverted.
+    #[prost(string, tag = "2")]
+    pub last_entry: ::prost::alloc::string::String,
 }
 impl ::prost::Name for FeedRequest {
     const NAME: &'static str = "FeedRequest";
@@ -17152,6 +17269,9 @@ pub struct FeedResponse {
     /// that continues from there sends its events again.
     #[prost(bool, tag = "4")]
     pub more: bool,
+    /// Identifies the last log entry before `next`, for a later request. It may be empty: then keep the former one.
+    #[prost(string, tag = "5")]
+    pub last_entry: ::prost::alloc::string::String,
 }
 impl ::prost::Name for FeedResponse {
     const NAME: &'static str = "FeedResponse";
@@ -19295,11 +19415,14 @@ impl ::prost::Name for BackupResponse {
     }
 }
 /// A request for log entries.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ReadLogRequest {
     /// The first index.
     #[prost(uint64, tag = "1")]
     pub from: u64,
+    /// The last entry that the caller has, as in FeedRequest.
+    #[prost(string, tag = "2")]
+    pub last_entry: ::prost::alloc::string::String,
 }
 impl ::prost::Name for ReadLogRequest {
     const NAME: &'static str = "ReadLogRequest";

@@ -16,6 +16,7 @@ use rand::RngExt;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use testbed::cluster::READY_TIMEOUT;
 use tokio::time::sleep;
@@ -329,6 +330,16 @@ impl Nemesis {
             let exit = cluster.try_start_node(*node_index).await.expect_err("it cannot read its files");
             assert_eq!(exit.code, Some(10), "the service must be started again:\n{}", exit.stderr);
             cluster.nodes[*node_index].runner.clear();
+        }
+        // A stall takes half a minute, so a run has one.
+        static HAS_STALLED: AtomicBool = AtomicBool::new(false);
+        if !HAS_STALLED.swap(true, Ordering::Relaxed) {
+            let victim = all[self.rng.random_range(0..all.len())];
+            cluster.nodes[victim].runner.clone_from(&disk.runner);
+            let _outage = disk.hang(&cluster.nodes[victim].data.join("sm/gen-").display().to_string());
+            let exit = cluster.try_start_node(victim).await.expect_err("its reads hang");
+            assert_eq!(exit.code, Some(10), "the service must be started again:\n{}", exit.stderr);
+            cluster.nodes[victim].runner.clear();
         }
         cluster.start_together(&all).await;
         assert_eq!(quarantined(cluster), before, "intact data was set aside");

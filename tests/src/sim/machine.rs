@@ -84,6 +84,8 @@ pub enum Blink {
     Reads,
     Writes,
     ReadsAndWrites,
+    /// As `StateReads`, and a start waits in vain for its state.
+    Stall,
 }
 
 /// The machine of one node from its start to its crash, or the machine for everything that is not a
@@ -317,7 +319,7 @@ impl MachineDisk {
         let is_of_state = || ["sm", "snap"].iter().any(|folder| path.starts_with(self.root.join(folder)));
         match self.blink {
             Some(Blink::Reads | Blink::ReadsAndWrites) => true,
-            Some(Blink::StateReads) => is_of_state(),
+            Some(Blink::StateReads | Blink::Stall) => is_of_state(),
             Some(Blink::Writes) | None => false,
         }
     }
@@ -390,6 +392,14 @@ impl SimulatedMachine for Machine {
         }
         let is_bad = machine_disk.may_have_bad_sectors && crate::bad_sector::is_among(path, bytes);
         if is_bad { Err(Errno::IO.into()) } else { Ok(()) }
+    }
+
+    fn stalls(&self) -> bool {
+        let Some(disk) = &self.disk else { return false };
+        let mut machine_disk = disk.lock();
+        let stalls = machine_disk.blink == Some(Blink::Stall);
+        machine_disk.has_blinked |= stalls;
+        stalls
     }
 
     fn sync(&self, path: &Path) -> io::Result<()> {

@@ -68,12 +68,13 @@ pub(super) async fn run(args: CheckArgs) -> Result<(), CliError> {
             cluster
         );
         return Err(CliError::new(Exit::WrongCluster, message)
-            .next(tr!("check the addresses; disable the node that is in the wrong cluster, keep its data, and give it a new id")));
+            .next(tr!("check the addresses; after a restore, stop the node that is in the old cluster, and run gongji rejoin for it")));
     }
 
     let status = current_status(&nodes).await?;
     let is_member = |node| status.nodes.iter().any(|member| member.node == node);
-    let is_removed = |node| !is_member(node) && nodes.iter().any(|(_, info)| info.node == node);
+    let is_removed =
+        |node| !is_member(node) && nodes.iter().any(|(_, info)| info.node == node && info.applied_index > 0);
     if let Some(Intended { member, .. }) = intended.iter().find(|one| is_removed(one.member.node)) {
         return Err(CliError::new(Exit::WrongCluster, tr!("node {lost} is not a member", member.node))
             .next(tr!("start it with an empty data directory as node {}", member.node + 1)));

@@ -11,15 +11,18 @@ mod reporter;
 use crate::cli_error::{CliError, Exit};
 use crate::person_key::KeyArgs;
 use crate::remote::scope::ScopeArgs;
-use client::v1::ExportTable;
+use client::v1::{ExportTable, Restore};
 use command::{Loader, Verdict};
+use export::Export;
 use folder::{Folder, Problem};
+use ledger::query::catch_up::MAX_WAIT_FOR_BILLS;
+use node::host::clock::time_of_day;
 use operator::connect::Nodes;
 use operator::show;
 use reporter::Reporter;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 const HELP: &str = "\
 Put each export into the folder, and then a marker with the same name and .ok at its end. The name begins with its kind:
@@ -94,11 +97,53 @@ fn passes_by_itself(error: &CliError) -> bool {
     [Exit::Unreachable, Exit::Unknown, Exit::Interrupted].map(Exit::code).contains(&error.exit)
 }
 
-/// Loads one export after the other. After an error that is not the file's, it and the later ones stay for the next run.
+/// Loads what is pending, after what a restore has lost. After an error that is not a file's, the rest stays for the next run.
 async fn load_pending(folder: &Folder, loader: &Loader, reporter: &Reporter) -> Result<Exit, CliError> {
+    let restore = reporter.restore().await?.value;
+    if let Some(restore) = &restore {
+        folder.take_lost(restore)?;
+        if folder.lacks_lost(restore)? && awaits_bills(restore) {
+            show::line(tr!(
+                "a restore has lost exports. They and the later ones wait for the lost bills, for a day at most"
+            ));
+            return Ok(Exit::Done);
+        }
+    }
+    let (books, tables): (Vec<_>, Vec<_>) =
+        folder.pending()?.into_iter().partition(|export| export.table == ExportTable::Book);
+    let exit = load_each(&tables, folder, loader, reporter).await?;
+    let has_repeated = match &restore {
+        Some(restore) => !folder.lacks_lost(restore)?,
+        None => !tables.is_empty(),
+    };
+    if has_repeated {
+        reporter.report_repeated(restore.as_ref()).await?;
+    }
+    load_each(&books, folder, loader, reporter).await.map(|_| exit)
+}
+
+/// True while a death or a stop in a lost export could keep a lost bill from being paid again.
+fn awaits_bills(restore: &Restore) -> bool {
+    let restored_at = restore.restored_at.and_then(|time| SystemTime::try_from(time).ok());
+    let age = restored_at.and_then(|time| time_of_day().duration_since(time).ok());
+    age.is_some_and(|age| age < MAX_WAIT_FOR_BILLS)
+        && restore.checklist.as_ref().is_some_and(|list| !list.has_bills)
+}
+
+async fn load_each(
+    exports: &[Export],
+    folder: &Folder,
+    loader: &Loader,
+    reporter: &Reporter,
+) -> Result<Exit, CliError> {
     let mut exit = Exit::Done;
-    for export in folder.pending()? {
-        let verdict = loader.load(&export, folder.share_lock()?).await?;
+    for export in exports {
+        let before = reporter.restore().await?.index;
+        let verdict = loader.load(export, folder.share_lock()?).await?;
+        if let Verdict::Loaded { .. } = verdict {
+            // If the ledger is lost right now, the export may be, too.
+            export.note_indexes(before, reporter.restore().await.map_or(u64::MAX, |read| read.index))?;
+        }
         let name = export.name.display();
         match verdict {
             Verdict::Failed => {}
@@ -120,7 +165,7 @@ async fn load_pending(folder: &Folder, loader: &Loader, reporter: &Reporter) -> 
                 }
             }
         }
-        for list in folder.put_away(&export, verdict == Verdict::Failed)? {
+        for list in folder.put_away(export, verdict == Verdict::Failed)? {
             show::line(tr!("to review: {}", list.display()));
         }
     }

@@ -3,19 +3,11 @@
 use crate::cli_error::{CliError, Exit};
 use client::v1::Restore;
 use client::{Client, KeyStatus};
-use gateway::reentry::{Doubt, Report, TillRow, omitted_bill};
+use gateway::reentry::{Doubt, Report, TillRow};
 use gateway::{PersonKey, check};
 use ledger::Stamp;
 use operator::show::format_stamp;
-use std::collections::{BTreeMap, HashMap};
-use std::time::{Duration, UNIX_EPOCH};
-
-/// The rows of a hospital whose file the ledger awaits.
-pub(super) struct FirstFile {
-    /// The restore, as that hospital sees it.
-    pub restore: Restore,
-    pub exported_at: Stamp,
-}
+use std::collections::BTreeSet;
 
 pub(super) fn never_restored() -> CliError {
     CliError::new(Exit::Differs, tr!("this ledger was never restored; nothing was entered"))
@@ -23,36 +15,15 @@ pub(super) fn never_restored() -> CliError {
         .next(tr!("give --addr the address of a node of the restored cluster"))
 }
 
-/// Few rows are ever reversed, so a hospital's first file with nothing else has its flags the wrong way round. A void row
+/// Few rows are ever reversed, so a file with nothing else from a hospital that is `awaited` has its flags the wrong way round. A void row
 /// cannot be taken back.
-pub(super) fn check_flags(first_files: &BTreeMap<&str, FirstFile>, rows: &[TillRow]) -> Result<(), CliError> {
+pub(super) fn check_flags(awaited: &BTreeSet<&str>, rows: &[TillRow]) -> Result<(), CliError> {
     let [first, _, ..] = rows else { return Ok(()) };
-    if rows.iter().any(|row| !row.is_void) || !first_files.contains_key(first.institution.as_str()) {
+    if rows.iter().any(|row| !row.is_void) || !awaited.contains(first.institution.as_str()) {
         return Ok(());
     }
     Err(CliError::new(Exit::Differs, tr!("every row has vali_flag 0; nothing was entered"))
         .next(tr!("give valid rows the flag 1. If the till has reversed them all, enter them one at a time")))
-}
-
-/// Refuses a hospital's first file if it lacks a bill that it must have.
-pub(super) async fn check_whole(
-    client: &Client,
-    first_files: &BTreeMap<&str, FirstFile>,
-    rows: &[TillRow],
-) -> Result<(), CliError> {
-    let mut by_institution: HashMap<&str, Vec<&TillRow>> = HashMap::new();
-    rows.iter().for_each(|row| by_institution.entry(&row.institution).or_default().push(row));
-    for (institution, file) in first_files {
-        let rows = by_institution.remove(institution).unwrap_or_default();
-        let exported_at = UNIX_EPOCH + Duration::from_millis(file.exported_at.0);
-        if let Some(bill) = omitted_bill(client, &file.restore, institution, &rows, exported_at).await? {
-            let message = tr!("the file is not whole; nothing was entered");
-            return Err(CliError::new(Exit::Differs, message)
-                .because(tr!("it lacks the settlement {bill} of {institution}", bill, institution))
-                .next(tr!("export all rows since ten minutes before the loss. If the till has no such settlement, let it reverse that message")));
-        }
-    }
-    Ok(())
 }
 
 /// Tills may cancel lost bills until a restore, and between a province's report and its withdrawal. At other times, the

@@ -529,3 +529,15 @@ impl Verb for pb::WithdrawRecovery {
         PbCall::WithdrawRecovery(self)
     }
 }
+
+impl Verb for pb::ReportRepeated {
+    fn into_call(self) -> PbCall {
+        PbCall::ReportRepeated(self)
+    }
+}
+
+impl Verb for pb::ReportSums {
+    fn into_call(self) -> PbCall {
+        PbCall::ReportSums(self)
+    }
+}

@@ -101,6 +101,8 @@ impl Job {
                     | Call::DeclineApplication(_)
                     | Call::SetCoverage(_)
                     | Call::ReleaseRelation(_)
+                    | Call::ReportCaughtUp(_)
+                    | Call::ReportRepeated(_)
             ),
             (Job::Loader(_), Call::FundQuota(funding)) => funding.imported,
             (Job::Loader(_), Call::SetCoverage(coverage)) => !coverage.covered,
@@ -119,6 +121,7 @@ impl Job {
                     | Call::ImportQuota(_)
                     | Call::RegisterInstitution(_)
                     | Call::ReportExport(_)
+                    | Call::ReportRepeated(_)
             ),
             (Job::Reader { .. }, _) => false,
         }

@@ -53,7 +53,13 @@ pub fn feed(entries: &[pb::Entry], from: u64, script: &mut WatchScript) -> Respo
         messages.extend((0..3).map(|number| {
             let event = pb::FeedEvent { id: format!("{index}-0-{number}"), index, ..Default::default() };
             let more = number < 2;
-            Ok(pb::FeedResponse { events: vec![event], next: index + u64::from(!more), committed, more })
+            Ok(pb::FeedResponse {
+                events: vec![event],
+                next: index + u64::from(!more),
+                committed,
+                more,
+                ..Default::default()
+            })
         }));
     }
     let Some(count) = script.break_after.pop_front() else {

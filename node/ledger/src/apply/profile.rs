@@ -106,6 +106,8 @@ impl Transaction {
             | ReportCaughtUp(_)
             | ReportExport(_)
             | ReportLostBill(_)
+            | ReportRepeated(_)
+            | ReportSums(_)
             | ReturnPayout(_)
             | RevokeDeath(_)
             | SendTransfer(_)

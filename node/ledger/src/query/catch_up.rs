@@ -1,13 +1,16 @@
-//! What a restored ledger may still lack (rules `restore-catch-up` and `restore-lost-bill`).
+//! What a restored ledger may still lack (rules `restore-catch-up`, `restore-programs`, `restore-sums` and `restore-lost-bill`).
 //!
 //! A restore leaves no trace in the state, so the node says when its cluster has begun.
 
+use crate::command::{Caller, ExportTable};
 use crate::id::{Institution, PaymentId, Position, Province, Reference};
 use crate::level;
 use crate::stamp::{DAY_MS, Stamp};
-use crate::state::{CatchUp, Issuer, Moment, State};
+use crate::state::{CatchUp, Issuer, Moment, State, SumsReport};
 use alloc::vec::Vec;
 use core::ops::Bound::Included;
+use core::ops::Range;
+use core::time::Duration;
 
 /// The time for which provinces catch up with a restore from before they could report the end of that.
 const UNREPORTED_MS: u64 = 30 * DAY_MS;
@@ -15,6 +18,38 @@ const UNREPORTED_MS: u64 = 30 * DAY_MS;
 /// An upper bound for the log entries that a cluster writes per millisecond, since each takes a sync. A restored cluster begins
 /// at this many times its founding time, and so beyond all entries that were lost.
 pub const MAX_ENTRIES_PER_MS: u64 = 10;
+
+/// The time by which a platform's clock may be behind the ledger's.
+pub const CLOCK_MARGIN_MS: u64 = 10 * 60_000;
+
+/// The name under which a platform reports that it has sent its bills again.
+pub const BILLS: &str = "bills";
+
+/// The longest time for which a program holds back work that would keep lost bills from being paid.
+pub const MAX_WAIT_FOR_BILLS: Duration = Duration::from_millis(DAY_MS);
+
+/// The most institutions that a checklist names.
+const MAX_LATE_INSTITUTIONS: usize = 100;
+
+/// What a province must do to catch up.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Checklist {
+    /// Each program but the platform, with its office, and whether it has repeated its work.
+    pub programs: Vec<(Caller, Reference, bool)>,
+    /// The first institutions whose sums have not agreed. None is late once the platform has reported.
+    pub late_institutions: Vec<Institution>,
+    /// True if the province's book has not agreed with the ledger since the last report of a program.
+    pub awaits_book: bool,
+}
+
+impl Checklist {
+    /// True if the province may report that it has caught up.
+    pub fn is_done(&self) -> bool {
+        self.programs.iter().all(|(.., has_repeated)| *has_repeated)
+            && self.late_institutions.is_empty()
+            && !self.awaits_book
+    }
+}
 
 /// The last restore of a ledger.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -43,14 +78,75 @@ impl LastRestore {
         }
     }
 
-    /// True until the file of an institution's till is entered, whatever its province has reported. Nobody else knows what
-    /// the till has recorded, and a forgotten file would let it pay lost aid out in cash.
-    pub fn awaits_file(&self, state: &State, institution: Institution) -> bool {
+    /// The log indexes that were lost. None if no program is to repeat its work, because clerks did that below rule level 10.
+    pub fn lost_indexes(&self, state: &State) -> Option<Range<u64>> {
+        let activation = state.activation_of(level::CHECKLISTS)?;
+        (activation.index < self.begins).then_some(self.kept + 1..self.begins)
+    }
+
+    /// What a province must do. None below rule level 10.
+    pub fn checklist(&self, state: &State, province: Province) -> Option<Checklist> {
+        state.activation_of(level::CHECKLISTS)?;
+        let mut programs = Vec::new();
+        let mut has_bills = false;
+        let mut last_report = self.resumed_at(state);
+        for (&(office, program), report) in state.program_reports.iter() {
+            let is_own = office == Caller::Province(province)
+                || matches!(office, Caller::Agency(area) if area.province() == province);
+            let has_repeated = report.restored_at == Some(self.at);
+            if is_own && has_repeated {
+                last_report = last_report.max(Some(report.at));
+            }
+            if is_own && program.as_str() != BILLS {
+                programs.push((office, program, has_repeated));
+            }
+            has_bills |= office == Caller::Province(province) && program.as_str() == BILLS && has_repeated;
+        }
+        let institutions = state.institutions_of(province, 0).take_while(|_| !has_bills);
+        let open = institutions.filter(|number| state.institutions[*number].wallet_open);
+        let late =
+            open.map(|number| state.institutions.key(number)).filter(|code| self.awaits_sums(state, *code));
+        let book = state.export(Caller::Province(province), ExportTable::Book);
+        let has_agreed =
+            book.failed_at.is_none() && last_report.is_some() && book.succeeded_at >= last_report;
+        Some(Checklist {
+            programs,
+            late_institutions: late.take(MAX_LATE_INSTITUTIONS).collect(),
+            awaits_book: super::book::is_outside(state, province) && !has_agreed,
+        })
+    }
+
+    /// The ledger time of the first transaction that anybody has sent to the restored cluster.
+    fn resumed_at(&self, state: &State) -> Option<Stamp> {
+        let mut later = state.submissions.range(Position::first_of(self.begins), Position::MAX);
+        later.next().map(|(_, submission)| submission.at)
+    }
+
+    /// True until an institution's sums agree with the platform's for each lost day, whatever its province has reported. Nobody
+    /// else knows what its till has recorded, and the till would pay lost aid out in cash.
+    pub fn awaits_sums(&self, state: &State, institution: Institution) -> bool {
         let Some(record) = state.institutions.get(institution) else { return false };
         let withdrawn = reports_of(state, record.area.province()).withdrawn;
-        let file = last_file(state, institution)
-            .filter(|file| withdrawn.is_none_or(|withdrawn| withdrawn.position < file.position));
-        self.needs_reports(state) && !self.is_before(file)
+        let counts = |report: Moment| {
+            self.is_before(Some(report))
+                && withdrawn.is_none_or(|withdrawn| withdrawn.position < report.position)
+        };
+        if !self.needs_reports(state) || own_report(state, institution).is_some_and(counts) {
+            return false;
+        }
+        let sums: Vec<SumsReport> = sums_of(state, institution).filter(|sums| counts(sums.moment)).collect();
+        if sums.is_empty() || sums.iter().any(|sums| !sums.agree) {
+            return true;
+        }
+        // Without a kept payment, nothing tells when the loss has begun. And the restoring machine's clock may have been ahead.
+        let lost_after = self.unfinished_loss(state, &[], Some(institution));
+        let last = self.at.max(lost_after).min(self.resumed_at(state).unwrap_or(self.at)).day();
+        let first = if lost_after == Stamp(0) {
+            last
+        } else {
+            Stamp(lost_after.0.saturating_sub(CLOCK_MARGIN_MS)).day()
+        };
+        (first.0..=last.0).any(|day| sums.iter().all(|sums| sums.day.0 != day))
     }
 
     /// False while the rules take no reports, and for a restore that was old when they began to.
@@ -79,9 +175,13 @@ impl LastRestore {
     ) -> Stamp {
         let Some(activation) = state.activation_of(level::CATCH_UP) else { return self.lost_after };
         let reports = provinces.iter().map(|province| reports_of(state, *province));
-        let file =
-            institution.filter(|code| self.awaits_file(state, *code)).map(|code| last_file(state, code));
-        let reports = reports.map(|reports| reports.reported.or(reports.withdrawn)).chain(file);
+        let own = institution.map(|code| {
+            let agreed = sums_of(state, code).filter(|sums| sums.agree).map(|sums| sums.moment);
+            let earlier =
+                agreed.filter(|report| !self.is_before(Some(*report))).chain(own_report(state, code));
+            earlier.max_by_key(|report| report.position)
+        });
+        let reports = reports.map(|reports| reports.reported.or(reports.withdrawn)).chain(own);
         let Some(mut time) = reports.map(|report| report.map_or(activation.at, |report| report.at)).min()
         else {
             return self.lost_after;
@@ -114,7 +214,7 @@ pub fn may_be_lost(
 ) -> bool {
     let codes = || state.codes_sharing_bills(institution);
     let is_catching_up = restore.zip(state.institutions.get(institution)).is_some_and(|(restore, record)| {
-        restore.is_catching_up(state, record.area.province()) || restore.awaits_file(state, institution)
+        restore.is_catching_up(state, record.area.province()) || restore.awaits_sums(state, institution)
     });
     let is_marked = |code| state.lost_bills.get((code, bill)).is_some();
     // Lost bills come back in files, in which a spreadsheet may have dropped the leading zeros.
@@ -145,11 +245,15 @@ fn reports_of(state: &State, province: Province) -> CatchUp {
     state.provinces.get(province).and_then(|record| record.catch_up).unwrap_or_default()
 }
 
-/// The last entry of an institution's file, under any of its codes.
-fn last_file(state: &State, institution: Institution) -> Option<Moment> {
-    let files =
+/// The last report that an institution has caught up, under any of its codes.
+fn own_report(state: &State, institution: Institution) -> Option<Moment> {
+    let reports =
         state.codes_sharing_bills(institution).filter_map(|code| state.institutions.get(code)?.caught_up);
-    files.max_by_key(|file| file.position)
+    reports.max_by_key(|report| report.position)
+}
+
+fn sums_of(state: &State, institution: Institution) -> impl Iterator<Item = SumsReport> {
+    state.codes_sharing_bills(institution).filter_map(|code| state.sums_reports.get(code)).flatten()
 }
 
 /// True if the ledger has a payment or a revision of a bill.

@@ -64,6 +64,15 @@ impl Call {
         }
     }
 
+    /// True if the request gives a donor's money to another person, or lets that person draw on her account.
+    pub fn is_gift(&self) -> bool {
+        match self {
+            Call::SetQuota(_) => true,
+            Call::ProposeRelation(verb) => verb.direct.is_some(),
+            _ => false,
+        }
+    }
+
     /// The rule level from which nodes take this request from systems only, and not from staff.
     pub fn needs_system_from(&self, caller: &Caller) -> Option<u16> {
         match self {

@@ -9,7 +9,7 @@ use crate::state::{CatchUp, Moment, State};
 use serde::{Deserialize, Serialize};
 
 /// Ends the province's catching up with all restores so far, or resumes it (rule `restore-catch-up`). From an institution, it
-/// only says that the file of its till was entered. No other rule depends on it: [`crate::query::catch_up`] tells the gateways.
+/// takes the place of sums that agree. No other rule depends on it: [`crate::query::catch_up`] tells the gateways.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReportCaughtUp {
     /// The province.

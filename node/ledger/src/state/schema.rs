@@ -73,6 +73,8 @@ pub(super) static TABLE_SPECS: &[TableSpec] = &[
     table(54, level::WITHDRAWALS, &Field(|s| &s.debts, |s| &mut s.debts)),
     table(55, level::WITHDRAWALS, &Field(|s| &s.debt_changes, |s| &mut s.debt_changes)),
     table(56, level::REVISION_REASONS, &Field(|s| &s.shortfalls, |s| &mut s.shortfalls)),
+    table(57, level::CHECKLISTS, &Field(|s| &s.program_reports, |s| &mut s.program_reports)),
+    table(58, level::CHECKLISTS, &Field(|s| &s.sums_reports, |s| &mut s.sums_reports)),
 ];
 
 // The numbers of the tables whose records are in indexes.

@@ -245,7 +245,7 @@ pub struct InstitutionRecord {
     /// Set once it has moved, or has a code before or after its own.
     #[serde(with = "codec::later")]
     pub lineage: Option<Box<Lineage>>,
-    /// The last entry of a file of its till. A new institution begins with its province's last report.
+    /// Its last report that it has caught up. A new institution begins with its province's last report.
     #[serde(with = "codec::later")]
     pub caught_up: Option<Moment>,
 }

@@ -106,6 +106,9 @@ pub const MAX_RETENTION_MS: u64 = 7 * DAY_MS;
 /// Refunds whose money one account retains at a time. This limits the work of one payment.
 pub const MAX_RETENTIONS: usize = 64;
 
+/// The reports of sums that are kept for an institution, each for a day and a class.
+pub const MAX_SUMS_REPORTS: usize = 512;
+
 /// Accounts whose retentions one tick ends.
 pub const RETENTIONS_PER_TICK: usize = 1_000;
 

@@ -163,7 +163,7 @@ fn transition(verb: Verb) -> Option<Transition> {
         | SetTariff | SetCalendar | ClosePeriod | ConfirmClearing | DisputeClearing | PayClearing
         | FundPrepayment | AdjustPrepayment | SetTimeBack | SetAreaTerms | SetProvinceTerms
         | ActivateRules | SetAccountKeeping | SetRestrictions | ReportExport | Plain => return None,
-        SetPersonKeys | ReportCaughtUp | ReportLostBill => return None,
+        SetPersonKeys | ReportCaughtUp | ReportLostBill | ReportRepeated | ReportSums => return None,
         DateDeath | RevokeDeath | MoveInstitution | ReplaceInstitution | MergeArea | ReturnPayout
         | RecallClearing | ConfirmRecall | RecallPrepayment => return None,
         // These count as their equivalent verbs.

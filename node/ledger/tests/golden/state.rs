@@ -330,6 +330,13 @@ fn senders(state: &mut State) {
         (state.persons.numbers().next().expect("a person"), Premium::Care, 2026),
         Vec::from_iter(state.payments.numbers()),
     );
+    let report = ledger::state::ProgramReport { restored_at: written_at, at: AT };
+    let name = Reference::new("desk-1").expect("a name");
+    state.program_reports.set((ledger::Caller::Agency(area(320_500)), name), report);
+    let moment = ledger::state::Moment { position: PAYMENT.0, at: AT };
+    let classes = Reference::new("310/11/410100").expect("a name");
+    let sums = ledger::state::SumsReport { day: AT.day(), classes, agree: true, moment };
+    state.sums_reports.set(hospital(), vec![sums]);
     state.lost_bills.set((hospital(), Reference::new("S-1").expect("a name")), AT);
     let name = SenderKey::Name(Reference::new("gateway/41").expect("a name"));
     let key = state.sender_keys.add(name, SenderKeyRecord { latest });

@@ -217,6 +217,8 @@ impl Model {
         same!(export_reports, self.export_reports.len(), |key| self.export_reports.get(&key).copied());
         same!(activations, self.activations.len(), |level| self.activations.get(&level).copied());
         same!(person_keys, self.person_keys.iter().count(), |()| self.person_keys.clone());
+        same!(program_reports, self.program_reports.len(), |key| self.program_reports.get(&key).copied());
+        same_on_shelf!(sums_reports, self.sums_reports.len(), |code| self.sums_reports.get(&code).cloned());
         same_on_shelf!(lost_bills, self.lost_bills.len(), |bill| self.lost_bills.get(&bill).copied());
         same!(portability, self.portability.len(), |at| self.expected_portability(state, at));
         same_on_shelf!(premiums, self.premiums.len(), |(person, premium, year)| {

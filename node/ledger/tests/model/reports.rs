@@ -3,8 +3,10 @@
 use super::{Model, RuleResult};
 use ledger::command::ExportTable;
 use ledger::id::FileDigest;
-use ledger::rules::{ReportCaughtUp, ReportExport, ReportLostBill, SetPersonKeys};
-use ledger::state::{CatchUp, ExportRecord, Moment};
+use ledger::rules::{
+    ReportCaughtUp, ReportExport, ReportLostBill, ReportRepeated, ReportSums, SetPersonKeys,
+};
+use ledger::state::{CatchUp, ExportRecord, Moment, ProgramReport, SumsReport};
 use ledger::{Caller, Position, Refusal, Stamp};
 
 impl Model {
@@ -84,6 +86,38 @@ impl Model {
             self.catch_up.entry(params.province).or_default().reported = now;
         }
         Ok(Vec::new())
+    }
+
+    pub(super) fn report_repeated(&mut self, caller: &Caller, params: &ReportRepeated) -> RuleResult {
+        match caller {
+            Caller::Agency(area) if !self.areas.contains_key(area) => Err(Refusal::AreaUnknown),
+            Caller::Province(code) if !self.provinces.contains_key(code) => Err(Refusal::ProvinceUnknown),
+            _ => {
+                let report = ProgramReport { restored_at: params.restored_at, at: self.now };
+                self.program_reports.insert((*caller, params.program), report);
+                Ok(Vec::new())
+            }
+        }
+    }
+
+    pub(super) fn report_sums(&mut self, at: Position, caller: &Caller, params: &ReportSums) -> RuleResult {
+        let &ReportSums { day, classes, agree } = params;
+        match caller {
+            Caller::Institution(code) if self.institutions.contains_key(code) => {
+                let reports = self.sums_reports.entry(*code).or_default();
+                reports.retain(|old| {
+                    !(old.day == day && [old.classes.as_str(), "//"].contains(&classes.as_str()))
+                });
+                reports.push(SumsReport {
+                    day,
+                    classes,
+                    agree,
+                    moment: Moment { position: at, at: self.now },
+                });
+                Ok(Vec::new())
+            }
+            _ => Err(Refusal::InstitutionUnknown),
+        }
     }
 
     pub(super) fn report_lost_bill(&mut self, caller: &Caller, params: &ReportLostBill) -> RuleResult {

@@ -124,7 +124,8 @@ pub(super) fn kind_may_send(caller: &Caller, call: &Call) -> bool {
         Call::ApplyTransfer(ApplyTransfer { person, .. }) => {
             is_agency(caller) || *caller == Caller::Person(*person)
         }
-        Call::ReportLostBill(_) => is_institution,
+        Call::ReportLostBill(_) | Call::ReportSums(_) => is_institution,
+        Call::ReportRepeated(_) => is_agency(caller),
         Call::AbandonTransfer(_) => is_agency(caller) || is_person,
         Call::Suspend(_) | Call::LiftSuspension(_) => {
             matches!(caller, Caller::National | Caller::Province(_))

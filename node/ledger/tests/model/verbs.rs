@@ -184,6 +184,8 @@ impl Model {
             Call::ReportExport(params) => self.report_export(caller, &params),
             Call::SetPersonKeys(params) => self.set_person_keys(&params),
             Call::ReportCaughtUp(params) => self.report_caught_up(at, caller, &params),
+            Call::ReportRepeated(params) => self.report_repeated(caller, &params),
+            Call::ReportSums(params) => self.report_sums(at, caller, &params),
             Call::ReportLostBill(params) => self.report_lost_bill(caller, &params),
             Call::Tick(Tick) => Ok(self.tick()),
             Call::SetTimeBack(SetTimeBack) => self.set_time_back(at),

@@ -20,6 +20,11 @@ impl Sender {
             return (Caller::Province(province), report.into());
         }
         if let Some(&verb) = others.get(usize::from(verb_pick) % 8) {
+            let verb = match verb {
+                _ if model.rule_level < ledger::level::CHECKLISTS || table_pick.is_multiple_of(2) => verb,
+                Verb::SetPersonKeys | Verb::ReportCaughtUp => Verb::ReportRepeated,
+                _ => Verb::ReportSums,
+            };
             return self.by_fields(model, &RequestPlan { verb, ..*plan });
         }
         let digest = Some(ledger::id::FileDigest((digest_pick % 2).into()));
@@ -153,6 +158,8 @@ impl Sender {
             | Verb::SetPersonKeys
             | Verb::ReportCaughtUp
             | Verb::ReportLostBill
+            | Verb::ReportRepeated
+            | Verb::ReportSums
             | Verb::Plain => self.by_fields(model, plan),
             Verb::Tick => (Caller::Node, Call::Tick(Tick)),
             Verb::SetTimeBack => (Caller::National, Call::SetTimeBack(SetTimeBack)),

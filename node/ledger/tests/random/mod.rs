@@ -147,6 +147,8 @@ verbs! {
     0 ReportCaughtUp,
     0 ReportLostBill,
     0 WithdrawRecovery,
+    0 ReportRepeated,
+    0 ReportSums,
 }
 
 /// The start of a history.

@@ -4,6 +4,7 @@
 //! commit index for equal to the leader's log without looking, so the check comes before it sees the message.
 
 use super::Consensus;
+use crate::raft::promises::Promise;
 use crate::raft::types::{self, InvalidData, TypeConfig, VoteBytes};
 use host::fault::Fault;
 use openraft::async_runtime::WatchReceiver;
@@ -30,6 +31,20 @@ impl Consensus {
         };
         self.overruled.send_replace(Some(other.index));
         Err(types::invalid("an append request", Fault::Overruled { index: other.index }.without_hint()))
+    }
+
+    /// Takes the last entry that this node has applied as a promise of the only voter, whose disk has committed it. Promises are
+    /// not stored, so a learner that has restarted would otherwise let that voter use the index again.
+    pub(crate) fn recall_promise_of_only_voter(&self) {
+        let applied = self.raft.metrics().borrow_watched().last_applied;
+        let Some(last) = applied.as_ref().map(types::from_raft_log_id) else { return };
+        let status = self.status();
+        let is_committed = status.membership.is_some_and(|membership| membership.index <= last.index);
+        if is_committed && last.node != status.node && status.voters.iter().eq([&last.node]) {
+            self.pool
+                .promises
+                .record(last.node, Promise { term: last.term, node: last.node, last: Some(last) });
+        }
     }
 
     /// Waits until the cluster has overruled this node, and tells the members.

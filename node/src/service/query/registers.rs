@@ -4,6 +4,7 @@ use super::pagination::{page_rows, read_token, truncate_page};
 use super::{Answered, QueryCall, invalid_field, not_found};
 use crate::service::authorization::Parties;
 use ledger::query::catch_up;
+use ledger::{Caller, Reference};
 use proto::v1 as pb;
 use state::miss::overlap;
 
@@ -75,7 +76,13 @@ impl QueryCall<'_> {
                 withdrawn_at = catch_up::withdrawn_at(&reader, institution).map(wire::stamp_to_proto);
             }
         }
+        let province = Some(&request.province).filter(|code| !code.is_empty());
+        let province = province.map(|code| wire::province_from_proto("province", code));
+        let province = province.transpose().map_err(invalid_field)?;
+        own_provinces.extend(province.map(|province| province.code()));
         let restore = self.shared.restore.get(&reader).map(|restore| {
+            let lost = restore.lost_indexes(&reader).unwrap_or_default();
+            let awaited = own_institution.filter(|code| restore.awaits_sums(&reader, *code));
             let mut provinces = restore.provinces_catching_up(&reader);
             let catching_up = provinces.iter().map(ToString::to_string).collect();
             // A gateway's claims must not wait for the earlier loss of another province.
@@ -84,13 +91,12 @@ impl QueryCall<'_> {
                 lost_bills,
                 withdrawn_at,
                 restored_at: Some(wire::stamp_to_proto(restore.at)),
-                lost_after: Some(wire::stamp_to_proto(restore.unfinished_loss(
-                    &reader,
-                    &provinces,
-                    own_institution,
-                ))),
-                awaits_file: own_institution.is_some_and(|code| restore.awaits_file(&reader, code)),
+                lost_after: Some(wire::stamp_to_proto(restore.unfinished_loss(&reader, &provinces, awaited))),
+                awaits_file: awaited.is_some(),
                 catching_up,
+                lost_from_index: lost.start,
+                resumed_index: lost.end,
+                checklist: province.and_then(|code| restore.checklist(&reader, code)).map(checklist_to_proto),
             }
         });
         Ok(pb::GetRestoreResponse { header, restore })
@@ -134,5 +140,22 @@ impl QueryCall<'_> {
         let record = reader.calendars.get(year).ok_or_else(|| not_found(unset))?;
         let calendar = Some(wire::calendar_to_proto(year, record));
         Ok(pb::GetCalendarResponse { header, calendar })
+    }
+}
+
+fn checklist_to_proto(checklist: catch_up::Checklist) -> pb::Checklist {
+    let program = |(office, program, has_repeated): (Caller, Reference, bool)| {
+        let office = match office {
+            Caller::Agency(area) => area.to_string(),
+            Caller::Province(province) => province.to_string(),
+            _ => String::new(),
+        };
+        pb::ProgramReport { office, program: program.as_str().to_owned(), has_repeated }
+    };
+    pb::Checklist {
+        programs: checklist.programs.into_iter().map(program).collect(),
+        has_bills: checklist.late_institutions.is_empty(),
+        late_institutions: checklist.late_institutions.iter().map(|code| code.as_str().to_owned()).collect(),
+        awaits_book: checklist.awaits_book,
     }
 }

@@ -31,7 +31,10 @@ pub(super) async fn read(mut messages: ResponseMessages) -> Result<Response, Sta
 
 /// Adds a message to a page. Returns true if that completes the page, which then has only whole entries.
 fn append(page: &mut FeedResponse, part: FeedResponse, is_late: bool) -> bool {
-    let FeedResponse { events, next, committed, .. } = part;
+    let FeedResponse { events, next, committed, last_entry, .. } = part;
+    if !last_entry.is_empty() {
+        page.last_entry = last_entry;
+    }
     page.events.extend(events);
     page.next = next;
     page.committed = committed;
@@ -53,7 +56,13 @@ mod tests {
 
     fn part(indexes: &[u64], next: u64) -> FeedResponse {
         let events = indexes.iter().map(|&index| FeedEvent { index, ..Default::default() }).collect();
-        FeedResponse { events, next, committed: 20, more: indexes.last() == Some(&next) }
+        FeedResponse {
+            events,
+            next,
+            committed: 20,
+            more: indexes.last() == Some(&next),
+            ..Default::default()
+        }
     }
 
     #[test]

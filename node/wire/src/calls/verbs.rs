@@ -153,6 +153,8 @@ pub fn call_from_proto(call: &PbCall) -> Result<Call, BadField> {
         PbCall::WithdrawRecovery(message) => {
             ("withdraw_recovery", Read::read(message).map(Call::WithdrawRecovery))
         }
+        PbCall::ReportRepeated(message) => ("report_repeated", Read::read(message).map(Call::ReportRepeated)),
+        PbCall::ReportSums(message) => ("report_sums", Read::read(message).map(Call::ReportSums)),
     };
     result.map_err(|error| error.within(name))
 }
@@ -247,6 +249,8 @@ pub fn call_to_proto(call: &Call) -> PbCall {
         Call::ReportCaughtUp(verb) => PbCall::ReportCaughtUp(verb.write()),
         Call::ReportLostBill(verb) => PbCall::ReportLostBill(verb.write()),
         Call::WithdrawRecovery(verb) => PbCall::WithdrawRecovery(verb.write()),
+        Call::ReportRepeated(verb) => PbCall::ReportRepeated(verb.write()),
+        Call::ReportSums(verb) => PbCall::ReportSums(verb.write()),
     }
 }
 
@@ -324,6 +328,8 @@ conversions! {
     ReportCaughtUp { province, withdrawn }
     ReportLostBill { bill }
     WithdrawRecovery { recovery, file }
+    ReportRepeated { program, restored_at }
+    ReportSums { day, classes, agree }
 }
 
 /// A random call of each verb.
@@ -417,5 +423,7 @@ pub fn random_calls(source: &mut RandomSource) -> Vec<Call> {
         Call::ReportCaughtUp(Random::random(source)),
         Call::ReportLostBill(Random::random(source)),
         Call::WithdrawRecovery(Random::random(source)),
+        Call::ReportRepeated(Random::random(source)),
+        Call::ReportSums(Random::random(source)),
     ]
 }

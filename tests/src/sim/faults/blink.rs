@@ -11,7 +11,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use tokio::time::sleep;
 
-const KINDS: [Blink; 4] = [Blink::StateReads, Blink::Reads, Blink::Writes, Blink::ReadsAndWrites];
+const KINDS: [Blink; 5] =
+    [Blink::StateReads, Blink::Reads, Blink::Writes, Blink::ReadsAndWrites, Blink::Stall];
 
 impl FaultInjector {
     /// Lets disks blink now and then, beside all other faults, until the fault phase is over.

@@ -1,6 +1,7 @@
 //! An export that the job has taken. It has a folder of its own, which is named by that time and by the file.
 
-use client::v1::ExportTable;
+use crate::cli_error::CliError;
+use client::v1::{ExportTable, Restore};
 use files::with_suffix;
 use ledger::Stamp;
 use operator::show::format_stamp;
@@ -77,6 +78,23 @@ impl Export {
     /// The file with the messages of its command.
     pub fn report(&self) -> PathBuf {
         self.folder.join("report.txt")
+    }
+
+    /// The file with the ledger's log indexes before and after its load.
+    fn indexes(&self) -> PathBuf {
+        self.folder.join("indexes")
+    }
+
+    pub fn note_indexes(&self, before: u64, after: u64) -> Result<(), CliError> {
+        files::replace(&self.indexes(), &format!("{before} {after}\n"))
+    }
+
+    /// True if a restore has lost log entries from the time of its load. A comparison of the book is never repeated.
+    pub fn is_lost(&self, restore: &Restore) -> bool {
+        let text = std::fs::read_to_string(self.indexes()).unwrap_or_default();
+        let indexes: Vec<u64> = text.split_whitespace().filter_map(|index| index.parse().ok()).collect();
+        self.table != ExportTable::Book
+            && matches!(indexes[..], [before, after] if before < restore.resumed_index && after >= restore.lost_from_index)
     }
 
     /// True if a file in its folder is a list that its load has written for people.

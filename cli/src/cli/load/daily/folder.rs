@@ -3,7 +3,7 @@
 
 use super::export::{Export, MARKER_SUFFIX, MAX_NAME_BYTES, format_time, is_complete, modified, table_of};
 use crate::cli_error::CliError;
-use client::v1::ExportTable;
+use client::v1::{ExportTable, Restore};
 use files::{io_error, with_suffix};
 use node::host::clock::time_of_day;
 use std::ffi::{OsStr, OsString};
@@ -183,6 +183,22 @@ impl Folder {
         }
     }
 
+    /// Moves the loaded exports that a restore has lost back to `pending`.
+    pub fn take_lost(&self, restore: &Restore) -> Result<(), CliError> {
+        for export in self.exports(LOADED)?.iter().filter(|export| export.is_lost(restore)) {
+            rename(
+                &export.folder,
+                &self.path.join(PENDING).join(export.folder.file_name().unwrap_or_default()),
+            )?;
+        }
+        Ok(())
+    }
+
+    /// True while an export that a restore has lost is neither loaded again nor made up for.
+    pub fn lacks_lost(&self, restore: &Restore) -> Result<bool, CliError> {
+        Ok(self.exports(PENDING)?.iter().chain(&self.failed()?).any(|export| export.is_lost(restore)))
+    }
+
     /// The exports that wait for their load, oldest first. Those of the book come last.
     pub fn pending(&self) -> Result<Vec<Export>, CliError> {
         let mut exports = self.exports(PENDING)?;
@@ -205,14 +221,19 @@ impl Folder {
     }
 
     /// The failed exports that nobody has taken out or made up for.
-    pub fn failures(&self) -> Result<Vec<Problem>, CliError> {
+    fn failed(&self) -> Result<Vec<Export>, CliError> {
         let loaded = self.exports(LOADED)?;
         let mut failed = self.exports(FAILED)?;
         failed.retain(|failed| is_file(&failed.file()) && !loaded.iter().any(|later| later.replaces(failed)));
+        Ok(failed)
+    }
+
+    /// The same, for people.
+    pub fn failures(&self) -> Result<Vec<Problem>, CliError> {
         let problem = |export: &Export| Problem {
             table: export.table,
             text: tr!("{} has failed: {} says why", export.name.display(), export.report().display()),
         };
-        Ok(failed.iter().map(problem).collect())
+        Ok(self.failed()?.iter().map(problem).collect())
     }
 }

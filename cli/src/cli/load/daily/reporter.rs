@@ -3,15 +3,19 @@
 use crate::cli_error::{CliError, Exit};
 use crate::person_key::{self, KeyArgs};
 use client::trust::Purpose;
-use client::v1::{ExportTable, ReportExport};
-use client::{Client, Outcome};
+use client::v1::{ExportTable, ReportExport, ReportRepeated, Restore};
+use client::{Client, Outcome, Read, Verb};
 use ledger::level;
 use load::Scope;
 use node::host::clock::time_of_day;
 use operator::connect::{Nodes, RESPONSE_TIMEOUT, connect};
 
+/// The job's name on its province's checklist.
+const PROGRAM: &str = "daily-job";
+
 pub struct Reporter {
     client: Client,
+    scope: Scope,
     /// False below the rule level that has these reports.
     is_heard: bool,
 }
@@ -22,6 +26,7 @@ impl Reporter {
         let info = node.ledger_info("load", nodes, RESPONSE_TIMEOUT).await?;
         Ok(Reporter {
             client: nodes.client()?.acting_as(scope.caller()).within(RESPONSE_TIMEOUT),
+            scope: scope.clone(),
             is_heard: info.rule_level >= level::EXPORT_TABLES.into(),
         })
     }
@@ -30,6 +35,26 @@ impl Reporter {
     pub async fn check_key(&self, key: &KeyArgs) -> Result<(), CliError> {
         let Some(key) = key.read()? else { return Ok(()) };
         person_key::check(&key, &self.client).await
+    }
+
+    /// The last restore, with the checklist of the province, and the ledger's present index.
+    pub async fn restore(&self) -> Result<Read<Option<Restore>>, CliError> {
+        Ok(self.client.restore_in(self.scope.province()).await?)
+    }
+
+    /// Says that nothing is left to load again, unless the ledger knows that. From the first time on, the province waits for
+    /// the job after a restore.
+    pub async fn report_repeated(&self, restore: Option<&Restore>) -> Result<(), CliError> {
+        let mut programs =
+            restore.iter().flat_map(|restore| &restore.checklist).flat_map(|list| &list.programs);
+        if programs.any(|own| own.office == self.scope.code && own.program == PROGRAM && own.has_repeated) {
+            return Ok(());
+        }
+        self.send(ReportRepeated {
+            program: PROGRAM.into(),
+            restored_at: restore.and_then(|last| last.restored_at),
+        })
+        .await
     }
 
     pub async fn report_failure(&self, table: ExportTable) -> Result<(), CliError> {
@@ -41,11 +66,14 @@ impl Reporter {
     }
 
     async fn report(&self, table: ExportTable, failed: bool) -> Result<(), CliError> {
+        let written_at = Some(time_of_day().into());
+        self.send(ReportExport { written_at, digest: None, table: table.into(), failed }).await
+    }
+
+    async fn send(&self, report: impl Verb) -> Result<(), CliError> {
         if !self.is_heard {
             return Ok(());
         }
-        let written_at = Some(time_of_day().into());
-        let report = ReportExport { written_at, digest: None, table: table.into(), failed };
         match self.client.call(report).send().await? {
             Outcome::Done(_) | Outcome::Reversed { .. } => Ok(()),
             Outcome::Refused(refused) => Err(CliError::new(Exit::Differs, i18n::reason(refused.reason))),

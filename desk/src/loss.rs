@@ -1,0 +1,210 @@
+//! What a restore of the ledger has undone of an item, and what the item needs before it is sent again.
+
+use crate::basis::found;
+use crate::error::Result;
+use crate::item::{Item, State};
+use crate::results::{self, is_refusal};
+use client::Client;
+use proto::v1::{ApplicationState, Restore, Side};
+use serde_json::Value;
+use spreadsheet::yuan;
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::time::{SystemTime, UNIX_EPOCH};
+
+/// The part of the log that a restore has lost.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Loss {
+    indexes: Range<u64>,
+    /// Nothing that was decided before this time is lost.
+    pub after: SystemTime,
+}
+
+/// What has become of an application for quota, of which a restore may have lost the answer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Funding {
+    /// The item has no such application, or it stands as the item says.
+    Unchanged,
+    Open,
+    /// Nobody has answered it in time, because the ledger was down or the bridge was not back yet.
+    Lapsed,
+    Declined,
+}
+
+impl Loss {
+    pub fn of(restore: &Restore) -> Loss {
+        let after = restore.lost_after.and_then(|time| time.try_into().ok()).unwrap_or(UNIX_EPOCH);
+        Loss { indexes: restore.lost_from_index..restore.resumed_index, after }
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.indexes.is_empty()
+    }
+
+    fn has_result(&self, result: &Value) -> bool {
+        !is_refusal(result)
+            && results::position(result).is_some_and(|(index, _)| self.indexes.contains(&index))
+    }
+
+    /// True for the id of a record that was made in the lost part.
+    fn has_id(&self, id: &str) -> bool {
+        wire::position_from_proto("id", id).is_ok_and(|position| self.indexes.contains(&position.index))
+    }
+
+    /// True for the id of a record that was made before the lost part.
+    pub fn precedes(&self, id: &str) -> bool {
+        wire::position_from_proto("id", id).is_ok_and(|position| position.index < self.indexes.start)
+    }
+
+    /// True if an item counts as done, and the ledger lacks a step of it.
+    pub fn has_undone(&self, item: &Item) -> bool {
+        matches!(item.state, State::Done | State::PartlyDone | State::Applied)
+            && item.steps.iter().filter_map(|step| step.result.as_ref()).any(|result| self.has_result(result))
+    }
+
+    /// Takes the lost results out of an item. Unless it is divisible, the steps after a lost one are sent again, too.
+    pub fn mark(&self, item: &mut Item) {
+        let is_divisible = item.is_divisible();
+        // The answer to an application is lost, or it has lapsed.
+        let mut follows_loss = item.application_id().is_some();
+        for step in &mut item.steps {
+            let is_lost = follows_loss || step.result.as_ref().is_some_and(|result| self.has_result(result));
+            follows_loss = is_lost && !is_divisible;
+            if is_lost {
+                step.lost_result = step.result.take();
+            }
+        }
+        item.state = State::Lost;
+        item.application = None;
+    }
+
+    /// Asks about the application of an item whose own decision the ledger has.
+    pub async fn funding(&self, client: &Client, item: &Item) -> Result<Funding> {
+        let is_relied_on = matches!(item.state, State::Done | State::Applied);
+        let Some(id) = item.application_id().filter(|_| is_relied_on) else { return Ok(Funding::Unchanged) };
+        let Some(application) = found(client.on_behalf_of(&item.maker_name()).application(id).await)? else {
+            return Ok(Funding::Unchanged);
+        };
+        let lapses_at = application.lapses_at.and_then(|time| SystemTime::try_from(time).ok());
+        Ok(match application.state() {
+            _ if item.state == State::Applied && lapses_at < Some(self.after) => Funding::Unchanged,
+            ApplicationState::Open => Funding::Open,
+            ApplicationState::Lapsed => Funding::Lapsed,
+            ApplicationState::Declined => Funding::Declined,
+            ApplicationState::Funded | ApplicationState::Unspecified => Funding::Unchanged,
+        })
+    }
+
+    /// Lets an item name the records that have taken the place of lost ones. `successors` has those that this desk has made. A
+    /// relation that was bound again elsewhere is found by its two persons.
+    pub async fn rename(
+        &self,
+        client: &Client,
+        item: &mut Item,
+        successors: &BTreeMap<String, String>,
+    ) -> Result<()> {
+        let named =
+            item.steps.iter().filter_map(|step| step.call().1.as_object()).flat_map(|fields| fields.values());
+        let lost: Vec<String> =
+            named.filter_map(Value::as_str).filter(|id| self.has_id(id)).map(str::to_owned).collect();
+        for id in lost {
+            let successor = match successors.get(&id) {
+                Some(successor) => Some(successor.clone()),
+                None => self.relation_again(client, item, &id).await?,
+            };
+            let Some(successor) = successor else { continue };
+            let fields = item.steps.iter_mut().filter_map(|step| step.transaction.as_object_mut());
+            let values =
+                fields.flat_map(|parts| parts.values_mut()).filter_map(Value::as_object_mut).flatten();
+            values
+                .filter(|(_, value)| **value == id)
+                .for_each(|(_, value)| *value = successor.as_str().into());
+            item.subjects = item.subjects.iter().map(|subject| subject.replace(&id, &successor)).collect();
+            if let Some(particulars) = &mut item.particulars
+                && let Some(record) = particulars.remove(&id)
+            {
+                particulars.insert(successor, record);
+            }
+        }
+        Ok(())
+    }
+
+    async fn relation_again(&self, client: &Client, item: &Item, id: &str) -> Result<Option<String>> {
+        let record = item.particulars.as_ref().and_then(|particulars| particulars.get(id));
+        let party = |role: &str| record.and_then(|record| record[role].as_str());
+        let Some((donor, beneficiary)) = party("donor").zip(party("beneficiary")) else { return Ok(None) };
+        let maker = client.on_behalf_of(&item.maker_name());
+        // The maker's office may see only one of the two.
+        for (person, side) in [(donor, Side::Donor), (beneficiary, Side::Beneficiary)] {
+            let relations = match maker.relations(person, side).all().await {
+                Err(client::Error::Absent { .. }) => continue,
+                relations => relations?,
+            };
+            let mut same = relations
+                .into_iter()
+                .filter(|found| found.donor == donor && found.beneficiary == beneficiary);
+            let is_new = |id: &String| {
+                wire::position_from_proto("id", id).is_ok_and(|position| position.index >= self.indexes.end)
+            };
+            return Ok(same.next().map(|found| found.relation).filter(is_new));
+        }
+        Ok(None)
+    }
+}
+
+/// The place of an item's first lost decision, by which items are sent again in their order.
+pub fn first_position(item: &Item) -> Option<(u64, u64)> {
+    item.steps
+        .iter()
+        .filter_map(|step| results::position(step.lost_result.as_ref().or(step.result.as_ref())?))
+        .min()
+}
+
+/// The ids of an item's lost decisions, each with the one that has taken its place. Records have the ids of their decisions.
+pub fn successors(item: &Item) -> impl Iterator<Item = (String, String)> {
+    item.steps.iter().filter_map(|step| {
+        let (index, place) = results::position(step.lost_result.as_ref()?)?;
+        step.result.as_ref().filter(|result| !is_refusal(result))?;
+        Some((format!("{index}-{place}"), step.decision()?))
+    })
+}
+
+/// How the next step of a lost item would end now, compared with the first time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Prospect {
+    Same,
+    /// It would be refused, or would return quota that a lost bill has spent. Others may still repeat what it lacks.
+    Early,
+    /// The patient would owe other cash than the clerk has taken.
+    OtherCash,
+}
+
+/// Makes a dry run of the next step of a lost item.
+pub async fn prospect(client: &Client, item: &Item) -> Result<Prospect> {
+    let Some(step) = item.steps.iter().find(|step| step.result.is_none()) else { return Ok(Prospect::Same) };
+    let fresh = crate::item::Step { request_id: None, ..step.clone() };
+    let forecast = match client.on_behalf_of(&item.sender()).forecast(&fresh.prepared()).await {
+        Err(client::Error::Rejected { .. } | client::Error::Malformed { .. }) => return Ok(Prospect::Early),
+        forecast => results::to_json(&results::to_proto(forecast?.value)),
+    };
+    // A result that was found by a search has no events.
+    let has_events = |result: &&Value| result["events"].as_array().is_some_and(|events| !events.is_empty());
+    let first =
+        step.lost_result.as_ref().filter(has_events).or(step.forecast.as_ref()).unwrap_or(&Value::Null);
+    let returned = |result| {
+        sum(result, "/relation_released/returned") + sum(result, "/relation_released/retained/amount")
+    };
+    Ok(if is_refusal(&forecast) || returned(&forecast) > returned(first) {
+        Prospect::Early
+    } else if sum(&forecast, "/settled/cash") != sum(first, "/settled/cash") {
+        Prospect::OtherCash
+    } else {
+        Prospect::Same
+    })
+}
+
+/// The sum of an amount over the events of a result, in fen.
+fn sum(result: &Value, pointer: &str) -> i128 {
+    let events = result["events"].as_array().into_iter().flatten();
+    events.filter_map(|event| yuan::parse(event.pointer(pointer)?.as_str()?)).sum()
+}

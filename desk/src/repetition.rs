@@ -1,0 +1,282 @@
+//! Sends the items again that a restore of the ledger has undone, and then ticks the desk off its province's checklist.
+//!
+//! Each such item is stored as lost before anything is sent, and is released with new request ids like any other. So it is sent
+//! again once, whenever the desk is killed. The items of a person keep their order. One that would end otherwise than the first
+//! time waits until all provinces have their bills back, for a day at most.
+
+use crate::error::{Error, Result};
+use crate::item::{Item, ItemId, State};
+use crate::loss::{self, Funding, Loss, Prospect};
+use crate::results;
+use crate::staff::staff_name;
+use crate::store::Search;
+use crate::workflow::Workflow;
+use client::trust::Office;
+use client::{Caller, Client};
+use ledger::query::catch_up::MAX_WAIT_FOR_BILLS;
+use prost_types::Timestamp;
+use proto::v1::{ReportRepeated, Restore};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
+use tokio::sync::Mutex;
+
+/// The time between two looks at the ledger, and between two rounds while items wait.
+const IDLE_INTERVAL: Duration = Duration::from_secs(5);
+const BUSY_INTERVAL: Duration = Duration::from_secs(1);
+const QUERY_DEADLINE: Duration = Duration::from_secs(5);
+/// The time before a loss from which items are looked at. They wait for a week at most, are sent for a day, and clocks differ.
+const LOOK_BACK: Duration = Duration::from_secs(9 * 86_400);
+/// The time before a loss from which the answer to an application may be in it, with a margin for clocks.
+const FUNDING_LOOK_BACK: Duration = Duration::from_secs(2 * 86_400);
+/// The login under which the desk asks and reports for itself.
+const LOGIN: &str = "catch-up";
+
+pub struct Repetition {
+    /// The client for the desk's own calls.
+    client: Client,
+    office: Office,
+    /// The desk's name on the checklist.
+    name: String,
+    /// The items whose effects a restore was meant to undo.
+    not_repeated: BTreeSet<ItemId>,
+    /// None before the first answer of the ledger.
+    progress: Mutex<Option<Progress>>,
+}
+
+/// The work for the last restore that the desk has seen.
+#[derive(Clone)]
+struct Progress {
+    /// None if there was none.
+    restore: Option<Restore>,
+    /// The items that it may have touched.
+    items: Vec<ItemId>,
+    is_reported: bool,
+}
+
+impl Progress {
+    fn restored_at(&self) -> Option<Timestamp> {
+        self.restore.as_ref()?.restored_at
+    }
+}
+
+impl Repetition {
+    pub fn new(client: &Client, office: Office, name: String, not_repeated: BTreeSet<ItemId>) -> Repetition {
+        let client = client.on_behalf_of(&staff_name(office, LOGIN)).within(QUERY_DEADLINE);
+        Repetition { client, office, name, not_repeated, progress: Mutex::default() }
+    }
+
+    /// Asks the ledger for a new restore, and marks the items that it has undone. They then keep clerks from doing the same again.
+    pub async fn notice(&self, workflow: &Workflow) -> Result<()> {
+        let province = self.office.province().map(|code| code.to_string()).unwrap_or_default();
+        let restore = self.client.restore_in(&province).await?.value;
+        let restored_at = restore.as_ref().and_then(|restore| restore.restored_at);
+        let mut progress = self.progress.lock().await;
+        if progress.as_ref().is_some_and(|known| known.restored_at() == restored_at) {
+            return Ok(());
+        }
+        let mut programs =
+            restore.iter().flat_map(|restore| &restore.checklist).flat_map(|list| &list.programs);
+        let is_reported = programs.any(|program| program.program == self.name && program.has_repeated);
+        let mut items = Vec::new();
+        if let Some(loss) = restore.as_ref().map(Loss::of).filter(|loss| !loss.is_empty()) {
+            items = match is_reported {
+                true => list_undone(workflow, &loss, restored_at).await?,
+                false => find_touched(workflow, &loss).await?,
+            };
+        }
+        tracing::info!(
+            name = self.name,
+            items = items.len(),
+            "the desk has compared its items with the ledger's last restore"
+        );
+        *progress = Some(Progress { restore, items, is_reported });
+        Ok(())
+    }
+
+    /// Works for ever.
+    pub async fn keep_up(&self, workflow: &Arc<Workflow>) {
+        loop {
+            // After an error, the store has logged it, or the ledger is down. The next round tries again.
+            let is_busy = self.round(workflow).await.unwrap_or(false);
+            tokio::time::sleep(if is_busy { BUSY_INTERVAL } else { IDLE_INTERVAL }).await;
+        }
+    }
+
+    /// Returns true while items wait.
+    async fn round(&self, workflow: &Arc<Workflow>) -> Result<bool> {
+        self.notice(workflow).await?;
+        let Some(progress) = self.progress.lock().await.clone() else { return Err(Error::bug()) };
+        if let Some(restore) = &progress.restore
+            && !self.repeat(workflow, restore, &progress.items).await?
+        {
+            return Ok(true);
+        }
+        let restored_at = progress.restored_at();
+        let is_reported = progress.is_reported || self.report(restored_at).await?;
+        if let Some(known) =
+            self.progress.lock().await.as_mut().filter(|known| known.restored_at() == restored_at)
+        {
+            known.items.clear();
+            known.is_reported = is_reported;
+        }
+        Ok(false)
+    }
+
+    /// Returns false if the ledger has not taken the report. The national desk is on no checklist.
+    async fn report(&self, restored_at: Option<Timestamp>) -> Result<bool> {
+        let Some(province) = self.office.province() else { return Ok(true) };
+        if self.client.server_info().await?.rule_level < ledger::level::CHECKLISTS.into() {
+            return Ok(false);
+        }
+        let report = ReportRepeated { program: self.name.clone(), restored_at };
+        Ok(self
+            .client
+            .acting_as(Caller::province(province.to_string()))
+            .call(report)
+            .send()
+            .await?
+            .done()
+            .is_ok())
+    }
+
+    /// Takes each item as far as it can go now. Returns true if all have ended.
+    async fn repeat(&self, workflow: &Arc<Workflow>, restore: &Restore, ids: &[ItemId]) -> Result<bool> {
+        let loss = Loss::of(restore);
+        let mut items = Vec::new();
+        for id in ids {
+            items.push(workflow.store.get(*id).await?);
+        }
+        items.sort_by_cached_key(loss::first_position);
+        let mut successors = BTreeMap::new();
+        let mut unfinished = BTreeSet::new();
+        let mut has_bills = None;
+        for item in items {
+            let mut persons = item.persons();
+            if persons.is_empty() {
+                // Settings, clearings and institutions keep their order among themselves.
+                persons.insert(String::new());
+            }
+            let mut item = follow(workflow, &loss, item).await?;
+            if item.state == State::Lost && self.not_repeated.contains(&item.id) {
+                item = workflow.change(&item, |item| item.state = State::Withdrawn).await?;
+            } else if item.state == State::Lost && persons.is_disjoint(&unfinished) {
+                let client = workflow.client();
+                let mut next = item.clone();
+                loss.rename(&client, &mut next, &successors).await?;
+                let prospect = loss::prospect(&client, &next).await?;
+                if prospect != Prospect::Same && has_bills.is_none() {
+                    has_bills = Some(self.have_all_their_bills().await?);
+                }
+                if prospect == Prospect::Same || has_bills == Some(true) || has_waited_enough(&item) {
+                    item = workflow.send_again(&item, release(next, prospect)).await?;
+                    item = follow(workflow, &loss, item).await?;
+                }
+            }
+            successors.extend(loss::successors(&item));
+            if item.is_open()
+                || item.state == State::Applied && item.lost_at.is_some() && !has_waited_enough(&item)
+            {
+                unfinished.extend(persons);
+            }
+        }
+        Ok(unfinished.is_empty())
+    }
+
+    async fn have_all_their_bills(&self) -> Result<bool> {
+        for province in self.client.restore().await?.value.unwrap_or_default().catching_up {
+            let checklist =
+                self.client.restore_in(province).await?.value.and_then(|restore| restore.checklist);
+            if checklist.is_some_and(|checklist| !checklist.has_bills) {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+}
+
+fn has_waited_enough(item: &Item) -> bool {
+    item.lost_at.and_then(|time| time.elapsed().ok()).is_some_and(|age| age > MAX_WAIT_FOR_BILLS)
+}
+
+/// Releases an item again. One that would cost the patient other cash is left to the clerk.
+fn release(mut item: Item, prospect: Prospect) -> Item {
+    if prospect == Prospect::OtherCash {
+        item.steps[0].result = Some(results::skipped(item.steps[0].call().0));
+    }
+    item.release();
+    item
+}
+
+/// Marks the items that a loss has undone. Returns them, with those that may still turn out to be lost.
+async fn find_touched(workflow: &Workflow, loss: &Loss) -> Result<Vec<ItemId>> {
+    let search = Search { from: loss.after.checked_sub(LOOK_BACK), ..Search::default() };
+    let owned = loss.clone();
+    let is_touched = move |item: &Item| {
+        let is_near = item.released_at.is_some_and(|time| time + FUNDING_LOOK_BACK > owned.after);
+        let may_lack_answer = is_near && item.application_id().is_some_and(|id| owned.precedes(&id));
+        owned.has_undone(item) || may_lack_answer || item.lost_at.is_some()
+    };
+    let mut touched = BTreeSet::from_iter(unsent(workflow));
+    for item in workflow.store.find_all(search, is_touched).await? {
+        touched.insert(follow(workflow, loss, item).await?.id);
+    }
+    Ok(touched.into_iter().collect())
+}
+
+/// Only lists the items that a loss has undone, if the desk is ticked off already. Somebody has then given their word for it, or
+/// its store is an older copy. Either way, the work may have been done again. Returns the items that were lost before.
+async fn list_undone(
+    workflow: &Workflow,
+    loss: &Loss,
+    restored_at: Option<Timestamp>,
+) -> Result<Vec<ItemId>> {
+    let until = restored_at.and_then(|time| SystemTime::try_from(time).ok()).map(|time| time + LOOK_BACK);
+    let search = Search { from: loss.after.checked_sub(LOOK_BACK), until, ..Search::default() };
+    let owned = loss.clone();
+    for item in workflow.store.find_all(search, move |item| owned.has_undone(item)).await? {
+        let loss = loss.clone();
+        let give_up = move |item: &mut Item| {
+            loss.mark(item);
+            item.lost_at = Some(SystemTime::now());
+            item.state = State::Withdrawn;
+        };
+        workflow.change(&item, give_up).await?;
+    }
+    Ok(unsent(workflow).collect())
+}
+
+/// The items that are lost, or are being sent.
+fn unsent(workflow: &Workflow) -> impl Iterator<Item = ItemId> {
+    workflow.store.open_items().into_iter().filter(|item| item.state != State::Waiting).map(|item| item.id)
+}
+
+/// Brings an item's state up to what the restored ledger has.
+async fn follow(workflow: &Workflow, loss: &Loss, item: Item) -> Result<Item> {
+    let is_undone = loss.has_undone(&item);
+    let funding =
+        if is_undone { Funding::Unchanged } else { loss.funding(&workflow.client(), &item).await? };
+    let is_repeated = item.steps[0].lost_result.is_some();
+    let has_lapsed = funding == Funding::Lapsed && !(is_repeated && has_waited_enough(&item));
+    // The wait of an application that lapses again and again counts from its loss.
+    let lost_at = item.lost_at.filter(|_| !is_undone && is_repeated).unwrap_or_else(SystemTime::now);
+    if is_undone || has_lapsed {
+        let loss = loss.clone();
+        let mark = move |item: &mut Item| {
+            loss.mark(item);
+            item.lost_at = Some(lost_at);
+        };
+        return workflow.change(&item, mark).await;
+    }
+    let mut item = item;
+    if funding != Funding::Unchanged && (item.state == State::Done || item.lost_at.is_none()) {
+        let reopen = move |item: &mut Item| {
+            item.state = State::Applied;
+            item.application = None;
+            item.lost_at = Some(lost_at);
+        };
+        item = workflow.change(&item, reopen).await?;
+    }
+    // An application that lapses meanwhile must not pass for one that the book has answered.
+    if funding == Funding::Open { Ok(item) } else { Ok(workflow.with_answers(vec![item]).await?.remove(0)) }
+}

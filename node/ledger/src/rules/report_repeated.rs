@@ -1,0 +1,40 @@
+//! A program says that it has repeated what a restore has lost of its work.
+
+use super::{RuleResult, Verb, ensure, is_agency};
+use crate::command::Caller;
+use crate::decision::{Events, Refusal};
+use crate::id::Reference;
+use crate::level;
+use crate::stamp::Stamp;
+use crate::state::{ProgramReport, State};
+use serde::{Deserialize, Serialize};
+
+/// Puts a program on its province's checklist, as done for one restore (rule `restore-programs`). No other rule depends on it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReportRepeated {
+    /// The name of the program.
+    pub program: Reference,
+    /// The time of the restore. None if the ledger was never restored.
+    pub restored_at: Option<Stamp>,
+}
+
+impl Verb for ReportRepeated {
+    fn permits(&self, caller: &Caller) -> bool {
+        is_agency(caller)
+    }
+
+    fn level(&self) -> u16 {
+        level::CHECKLISTS
+    }
+
+    fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
+        match *caller {
+            Caller::Agency(area) => ensure(state.areas.get(area).is_some(), Refusal::AreaUnknown)?,
+            Caller::Province(code) => ensure(state.provinces.get(code).is_some(), Refusal::ProvinceUnknown)?,
+            _ => {}
+        }
+        let report = ProgramReport { restored_at: self.restored_at, at: state.now };
+        state.program_reports.set((*caller, self.program), report);
+        Ok(Events::new())
+    }
+}

@@ -1,0 +1,53 @@
+//! A gateway says whether the sums of an institution's till agree with the platform's.
+
+use super::{RuleResult, Verb, ensure};
+use crate::command::Caller;
+use crate::decision::{Events, Refusal};
+use crate::id::Reference;
+use crate::level;
+use crate::limits::MAX_SUMS_REPORTS;
+use crate::stamp::Day;
+use crate::state::{Moment, State, SumsReport};
+use serde::{Deserialize, Serialize};
+
+/// The classes of sums that have all settlements of a day.
+const ALL_CLASSES: &str = "//";
+
+/// Notes the result for a day and its classes, in the place of the earlier one (rule `restore-sums`). No other rule depends on
+/// it: [`crate::query::catch_up`] tells the gateways.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReportSums {
+    /// The day, by the platform's books.
+    pub day: Day,
+    /// The insurance, the kind of clearing and the agency for which the sums were made.
+    pub classes: Reference,
+    /// True if they agree.
+    pub agree: bool,
+}
+
+impl Verb for ReportSums {
+    fn permits(&self, caller: &Caller) -> bool {
+        matches!(caller, Caller::Institution(_))
+    }
+
+    fn level(&self) -> u16 {
+        level::CHECKLISTS
+    }
+
+    fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
+        let &Caller::Institution(institution) = caller else { return Err(Refusal::NotPermitted) };
+        ensure(state.institutions.get(institution).is_some(), Refusal::InstitutionUnknown)?;
+
+        // From here on the report must succeed.
+        let &ReportSums { day, classes, agree } = self;
+        let moment = Moment { position: state.position, at: state.now };
+        let is_for_all = classes.as_str() == ALL_CLASSES;
+        let reports = state.sums_reports.get_or_default(institution);
+        reports.retain(|earlier| earlier.day != day || !is_for_all && earlier.classes != classes);
+        if reports.len() == MAX_SUMS_REPORTS {
+            reports.remove(0);
+        }
+        reports.push(SumsReport { day, classes, agree, moment });
+        Ok(Events::new())
+    }
+}
