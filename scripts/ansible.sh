@@ -18,11 +18,12 @@ ansible-lint --offline --strict --profile production --nocolor .
 touch gongji_0.8.0_amd64.deb person.key H32050000001.secret {staff,platform,book}-ca.crt
 check() { sed "$1" inventory.example.yml >inventory.yml && ansible-playbook -i inventory.yml check.yml >said 2>&1; }
 { check '' && ansible-playbook -i inventory.national.yml check.yml >said 2>&1; } || { cat said; exit 1; }
-if check 's/10.0.32.2/10.0.32.1/; /gongji_join/d; s/gongji_province/gongji_provinse/; s/role = "counter"/role = counter/; s/^monitors/monitor/; s/: staff-ca/: staff/; /gongji_load_key/d'; then
+if check 's/10.0.32.2/10.0.32.1/; s/host3: {[^}]*}/host1: {}/; /gongji_join/d; s/gongji_province/gongji_provinse/; s/role = "counter"/role = counter/; s/^monitors/monitor/; s/: staff-ca/: staff/; /gongji_load_key/d'; then
   echo "a wrong inventory has passed"
   exit 1
 fi
-for mistake in 'several hosts have 10.0.32.1' 'either gongji_join' 'no variable gongji_provinse' 'is not TOML' 'the group monitor ' 'staff.crt, which' 'gongji_load_key must'; do
+for mistake in 'several hosts have 10.0.32.1' 'either gongji_join' 'no variable gongji_provinse' 'is not TOML' 'the group monitor ' 'staff.crt, which' 'gongji_load_key must' \
+  'host1: a host with a node'; do
   grep -q "$mistake" said || { cat said; echo "not named: $mistake"; exit 1; }
 done
 

@@ -68,7 +68,6 @@ impl Desk {
         console_files: Option<PathBuf>,
     ) -> Result<Desk, CliError> {
         let mut credentials = Credentials::read(settings)?;
-        runtime::require_own_disk(&settings.data_dir)?;
         let store = Store::open(&settings.data_dir, settings.office)?;
         store.merge_revocations(&mut credentials.revoked)?;
         Ok(Desk {
@@ -95,7 +94,6 @@ impl Desk {
     /// # Errors
     /// The folder cannot be used.
     pub fn create_store(settings: &Settings) -> Result<(), CliError> {
-        runtime::require_own_disk(&settings.data_dir)?;
         Store::create(&settings.data_dir)
     }
 

@@ -41,7 +41,8 @@ pub struct Settings {
     pub monitor: MonitorSettings,
     /// The section `[log]`.
     pub log: LogSettings,
-    pub(crate) data_dir: PathBuf,
+    /// The folder of the store.
+    pub data_dir: PathBuf,
     pub(crate) tls_cert_file: PathBuf,
     pub(crate) tls_key_file: PathBuf,
     /// The time for which finished items are kept.

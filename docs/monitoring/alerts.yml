@@ -231,4 +231,4 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Province {{ $labels.province }} has not caught up after a restore, so its gateways hold cancellations"
-          next: "Enter what was lost, and then report that the province has caught up: docs/catch-up.md"
+          next: "gongji catch-up shows what is left: docs/catch-up.md"

@@ -6,7 +6,11 @@
   tasks:
     - name: Check groups, values, files and settings
       ansible.builtin.command:
-        argv: ["{{ ansible_playbook_python }}", "{{ playbook_dir }}/check_inventory.py"]
+        argv:
+          - "{{ ansible_playbook_python }}"
+          - "{{ playbook_dir }}/check_inventory.py"
+          # A key on the wrong host holds up no upgrade, renewal or restore, because it is there already.
+          - "{{ 'deployed' if is_deployed | default(false) else 'new' }}"
         stdin: "{{ lookup('ansible.builtin.template', 'inventory.json.j2') }}"
       delegate_to: localhost
       when: inventory_hostname == ansible_play_hosts_all[0]

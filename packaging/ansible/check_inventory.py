@@ -18,7 +18,7 @@ DERIVED = {
     "desk": {"office", "listen", "data_dir", "monitor"},
 }
 NAMES = {"province", "package", "join", "address", "node", "voter", "operator", "backup_folder", "backup_flags"}
-NAMES |= {"found", "users", "load_key", "load_flags"}
+NAMES |= {"found", "users", "load_key", "load_flags", "backup_test_flags"}
 NAMES |= {f"{kind}_{what}" for kind in DERIVED for what in ("settings", "files")} - {"node_files"}
 
 
@@ -75,6 +75,18 @@ def host_mistakes(host: Variables) -> Iterator[str]:
             yield from settings_mistakes(kind, host)
 
 
+def key_mistakes(hosts: dict[str, Variables]) -> Iterator[str]:
+    """With both the ledger and the pseudonymisation key, one lost disk would identify everybody."""
+    for name, host in hosts.items():
+        groups = set(host["group_names"])
+        with_key = groups & {"gateways", "loaders"}
+        if "desks" in groups and re.search(r"(?m)^\s*person_key_file\b", str(host.get("gongji_desk_settings"))):
+            with_key.add("desks")
+        if with_key and groups & {"nodes", "backups"}:
+            moved = ", ".join(sorted(with_key))
+            yield f"{name}: a host with a node or with backups must not have the pseudonymisation key: take it out of {moved}"
+
+
 def mistakes(hosts: dict[str, Variables]) -> Iterator[str]:
     def members(group: str) -> list[Variables]:
         return [host for host in hosts.values() if group in host["group_names"]]
@@ -101,4 +113,6 @@ def mistakes(hosts: dict[str, Variables]) -> Iterator[str]:
 
 if __name__ == "__main__":
     lines = (line.split(" ", 1) for line in sys.stdin if line.strip())
-    sys.exit("\n".join(mistakes({name: json.loads(variables) for name, variables in lines})) or None)
+    inventory = {name: json.loads(variables) for name, variables in lines}
+    found = [*mistakes(inventory), *([] if "deployed" in sys.argv else key_mistakes(inventory))]
+    sys.exit("\n".join(found) or None)

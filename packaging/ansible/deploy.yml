@@ -137,6 +137,12 @@
     - name: Write the settings
       ansible.builtin.import_tasks: tasks/settings.yml
 
+    - name: Create the store of a new desk
+      ansible.builtin.command:
+        cmd: runuser -u gongji-desk -- {{ program.check | replace('%s', '/etc/gongji/desk.toml') }} --new
+        creates: /etc/gongji/deployed/gongji-desk
+      environment: { GONGJI_ADDR: "{{ ledger_addresses | join(',') }}" }
+
     - name: Start the desk
       ansible.builtin.import_tasks: tasks/start.yml
 

@@ -1,5 +1,6 @@
 # The inventory of a province. Copy it into a folder of your own, from which its paths count. docs/deploy.md is the manual.
-# Lines with # show defaults or examples. One host may be in several groups, and only `nodes` is required.
+# Lines with # show defaults or examples. Only `nodes` is required. One host may be in several groups, but none with a node or with
+# backups gets the pseudonymisation key.
 all:
   vars:
     gongji_province: 32
@@ -9,7 +10,7 @@ all:
     gongji_join: ["10.0.11.1:7701"]
     gongji_found: false
     # Certificates for your own commands. Their keys stay in the folder `keys` beside this file.
-    gongji_users: [operator/32, staff/32/li.na, institution/H32050000001]
+    gongji_users: [operator/32, staff/32/li.na]
     # Ansible connects to `ansible_host`. Set `gongji_address` for a host that the programs reach at another address.
     ansible_user: root
 
@@ -27,7 +28,7 @@ nodes:
 # Settings are those of /etc/gongji/NAME.example.toml, less what the playbooks know: province, office, folders, nodes, listen
 # and [monitor]. Files are copied below /etc/gongji/NAME/. Make the keys for your own TLS on their hosts.
 gateways:
-  hosts: { host1: {}, host2: { ansible_host: 10.0.32.2 } }
+  hosts: { host2: { ansible_host: 10.0.32.2 }, host3: { ansible_host: 10.0.32.3 } }
   vars:
     gongji_gateway_files:
       secrets/person.key: person.key

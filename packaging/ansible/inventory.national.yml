@@ -6,7 +6,7 @@ all:
     # Once provinces have voters, replace this by gongji_join with their addresses and your own.
     gongji_found: true
     gongji_operator: operator
-    gongji_users: [operator, staff/national/wang.fang, platform]
+    gongji_users: [operator, staff/national/wang.fang]
     ansible_user: root
 
 nodes:
@@ -20,6 +20,7 @@ backups:
   # vars:
   #   gongji_backup_folder: /srv/backup
   #   gongji_backup_flags: --full-every 7 --keep 35
+  #   gongji_backup_test_flags: --scratch /srv/scratch
 
 monitors:
   hosts: { host4: {} }

@@ -2,6 +2,7 @@
 # at the first one that is not healthy.
 - name: Check the inventory
   ansible.builtin.import_playbook: check.yml
+  vars: { is_deployed: true }
 
 - name: Upgrade the host of the backups, which test-restores what the nodes will write
   hosts: backups

@@ -27,7 +27,9 @@ from library import (
     NODES,
     PATIENCE,
     QUICK,
+    RESTORED,
     ROOT,
+    Program,
     certify,
     form,
     free_addresses,
@@ -126,13 +128,24 @@ def check_platform(servers: contextlib.ExitStack) -> None:
     with ThreadPoolExecutor() as threads:
         urls = threads.map(servers.enter_context, map(serving, databases(), free_addresses()))
         run(*JAVAC, *LINT, "-cp", path, *(HERE / f"{name}.java" for name in ("PlatformScenes", "Tills", "Scenes")))
-        form(NODES[:1])
+        (node,) = form(NODES[:1])
         certify("gateway", "gateway/41")
         run(GONGJI, "person", "new-key", "--out", "person.key")
         gongji("scheme", "key", "person.key")
         new = start(NODES[1], "--new")
-    names = run("java", *QUICK, "-cp", path, "PlatformScenes", new.clients, *urls).split()
-    print(f"Platform keeps its promises with Spring on {', '.join(names)}, and beside unfit nodes", flush=True)
+    scenes = Program("java", *QUICK, "-cp", path, "PlatformScenes", new.clients, *urls)
+    names = list(iter(scenes.line, "save"))
+    gongji("backup", "save", "--out", "backup")
+    scenes.tell("saved")
+    assert scenes.line() == "restore"
+    node.process.kill()
+    node.process.wait()
+    first = f"{RESTORED}={node.peers},{node.clients}"
+    run(GONGJI, "restore", "--from", "backup", "--data-dir", f"data-{RESTORED}", "--node", first)
+    start(RESTORED, peers=node.peers, clients=node.clients)
+    scenes.tell("restored")
+    scenes.end()
+    print(f"Platform keeps its promises on {', '.join(names)}, beside unfit nodes and after a restore", flush=True)
 
 
 def main() -> None:

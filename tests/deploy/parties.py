@@ -11,6 +11,7 @@ import hashlib
 import http.client
 import itertools
 import json
+import os
 import ssl
 import sys
 import threading
@@ -20,7 +21,7 @@ from pathlib import Path
 from typing import Any
 
 HOSPITAL = "H32050000001"
-GATEWAYS = ["10.0.32.1", "10.0.32.2"]
+GATEWAYS = os.environ.get("GATEWAYS", "10.0.32.2 10.0.32.3").split()
 # The factors of an amount for the frozen and the spent money.
 EFFECTS = {"freeze": (1, 0), "spend": (-1, 1), "give_back": (1, -1), "unfreeze": (-1, 0)}
 account: dict[str, Any] = {"balance": 1_000_000, "frozen": 0, "spent": 0, "version": ""}

@@ -6,19 +6,21 @@ boot_henan() { boot 41.1 "$image" && cp -a "$packages/python3.7" host41.1/opt/; 
 # The national operator runs so many of the commands that a playbook has printed, or all.
 obey() { grep -o '"gongji cluster [^"]*' said | cut -c 2- | sort -u | head -n "${1:-9}" | GONGJI_CERTS=11/keys sh -ex; }
 
-for host in 11.1 11.4 32.1 32.2; do boot $host "$image"; done
+for host in 11.1 11.4 32.1 32.2 32.3; do boot $host "$image"; done
 boot_henan
 
 step "from nothing to a first payment"
 prepare 32.2
 cp person.key 11/
 follow 11 'cp .*inventory.national.yml'
+sed -i '/gongji_users/s/]/, platform]/' 11/inventory.yml
 certify 11
 play 11 deploy
 follow 11 'gongji scheme start'
 follow 32 'cp .*inventory.example.yml'
+sed -i '/gongji_users/s|]|, institution/H32050000001]|' 32/inventory.yml
 certify 32
-for host in 32.1 32.2; do self_signed $host host$host/etc/gongji/gateway/tls/server; done
+for host in 32.2 32.3; do self_signed $host host$host/etc/gongji/gateway/tls/server; done
 cat host32.?/etc/gongji/gateway/tls/server.crt >gateways.crt
 self_signed 32.2 host32.2/etc/gongji/bridge/tls/client
 refused 32 deploy 'gongji cluster add-learner --wait 32000001=10.0.32.1:7700,10.0.32.1:7701'
@@ -115,26 +117,18 @@ step "the cluster is restored"
 destroy 11.1
 on 32.1 systemctl disable --now gongji
 boot 11.1 "$image"
-renumber() {
-  sed -i "s/${1}00000/${1}00001/" "$1/inventory.yml"
-  certify "$1"
-  # The list must come from the backup.
-  rm "$1/certificates/ca.crl"
-}
-renumber 11
+certify 11
+# The list must come from the backup.
+rm 11/certificates/ca.crl
 refused 11 deploy 'no other is founded'
-cp -R host11.4/srv/backup host11.1/srv/
-on 11.1 chown -R gongji /srv/backup
-on 11.1 sh -c "$(in_manual 'sudo -u gongji gongji restore')"
-play 11 deploy
+play 11 restore
 refused 41 deploy 'node 41000002 is in cluster'
-on 41.1 systemctl disable --now gongji
 for office in 32 41; do
-  renumber $office
-  refused $office deploy add-learner
+  refused $office restore add-learner
   obey
-  play $office deploy
+  play $office restore
 done
+play 11 restore && is_unchanged
 wait_for has_metric 32.1 'gongji_quorum_spare 1'
 wait_for has_metric 32.1 'gongji_catching_up{province="32"} 1'
 check_books

@@ -22,6 +22,7 @@ open_scheme() {
 }
 
 step "deploy the last release"
+export GATEWAYS="10.0.32.1 10.0.32.2"
 for host in 32.{1..4}; do boot "$host" "$image"; done
 dpkg-deb --extract "$packages/$release.deb" released
 ln -s "$packages/$release.deb" 32/gongji_0.7.0_amd64.deb
@@ -88,8 +89,9 @@ while read -r file name _; do
   gongji cert revoke "$name" --serial "$(openssl x509 -noout -serial -in "former/${file%csr}crt" | cut -d = -f 2 | tr A-F a-f)" >/dev/null
 done <former/requests.txt
 cp ca/ca.crl 32/certificates/
-play 32 deploy
-play 32 deploy && is_unchanged
+play 32 renew
+play 32 upgrade && is_unchanged
+refused 32 deploy 'must not have the pseudonymisation key'
 touch stop
 wait $hospital || fail "a settlement has had no aid"
 check_books

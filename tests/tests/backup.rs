@@ -18,10 +18,12 @@ const PAGE: &str = concat!(
     include_str!("../../docs/backup.md"),
     include_str!("../../docs/replace-node.md"),
     include_str!("../../docs/restore.md"),
+    include_str!("../../docs/catch-up.md"),
     include_str!("../../docs/operation.md"),
     include_str!("../../docs/certificates.md")
 );
 const NEW_CLUSTER: &str = "Start the new cluster";
+const REJOIN: &str = "Join the restored cluster";
 const PERSON: &str = "6f9619ff-8b86-4011-b42d-00c04fc964ff";
 /// Two equal lines are two transactions.
 const CREDITS: &str = r#"{"caller":{"agency":"320500"},"book_credit":{"person":"PERSON","amount":"7.00","kind":"CREDIT_KIND_INTEREST","reference":"A"}}
@@ -108,7 +110,8 @@ impl Machines {
         command.current_dir(self.folder.path());
         // Nodes use their own certificate, other commands that of the client.
         let certs = self.folder.path().join("certs");
-        let node = line.split_once("gongji start").and_then(|(_, words)| words.split_once("--node "));
+        let node = line.split_once("gongji start").or(line.split_once("gongji rejoin"));
+        let node = node.and_then(|(_, words)| words.split_once("--node "));
         let node = node.and_then(|(_, words)| words.split_whitespace().next());
         command.env("GONGJI_CERTS", node.map_or(certs.clone(), |node| certs.join(node)));
         let listen = |port: u16| format!("{}:{port}", self.localise(machine, machine));
@@ -137,7 +140,7 @@ impl Machines {
         let machine = first.strip_prefix("# on ").expect("a line that names the machine");
         let mut output = Vec::new();
         for line in commands.lines() {
-            let line = &without_package(machine, line);
+            let line = &without_package(machine, heading, line);
             if line.starts_with("gongji start") {
                 if self.nodes.contains_key(machine) {
                     self.kill(&[machine]);
@@ -166,8 +169,14 @@ impl Machines {
     }
 
     /// Takes the remaining steps of a restore.
-    async fn add_other_node(&mut self) {
-        for block in 1..=3 {
+    async fn add_other_nodes(&mut self) {
+        self.run_block_ok(REJOIN, 0).await;
+        let node = "--node 32000001 --data-dir /var/lib/gongji/1";
+        let rejoin = format!("gongji rejoin {node} --addr 10.0.11.1:7701");
+        let rejoined = program::finish(self.shell(VOTERS[1], &rejoin), b"");
+        assert_eq!(rejoined.code, Some(0), "{rejoined:?}");
+        self.start(VOTERS[1], &format!("gongji start {node}")).await;
+        for block in 1..=2 {
             self.run_block_ok(NEW_CLUSTER, block).await;
         }
     }
@@ -227,12 +236,14 @@ impl Machines {
     }
 }
 
-/// A line of a page without the package's users and services. The settings file is that of a machine's second node.
-fn without_package(machine: &str, line: &str) -> String {
+/// A line of a page without the package's users and services. After a restore, a machine's node has the id that it had.
+fn without_package(machine: &str, heading: &str, line: &str) -> String {
     let line = line.split('#').next().expect("a command").trim();
     let line = line.replace("sudo -u gongji ", "").replace("sudo -u gongji-backup ", "");
-    let settings = format!("--node {}000002 --data-dir /var/lib/gongji/2", &machine[5..7]);
-    line.replace("systemctl enable --now gongji", &format!("gongji start {settings}"))
+    let number = if [NEW_CLUSTER, REJOIN].contains(&heading) { 1 } else { 2 };
+    let settings = format!("--node {}00000{number} --data-dir /var/lib/gongji/{number}", &machine[5..7]);
+    line.replace("systemctl stop gongji", "true")
+        .replace("systemctl enable --now gongji", &format!("gongji start {settings}"))
         .replace("systemctl start gongji-backup", "gongji backup run --addr 10.0.11.1:7701 --out /srv/backup")
         .replace("--config /etc/gongji/node.toml", &settings)
 }
@@ -295,7 +306,8 @@ fn the_backup_page_restores_every_acknowledged_payment() {
 
         // One node is left. The first commands only inspect it.
         machines.kill(&voters);
-        let survivor = machines.path(voters[0], "/var/lib/gongji/1");
+        machines.run_block_ok("Prepare", 0).await;
+        let survivor = machines.path(voters[0], "/var/lib/gongji/old");
         let before = contents(&survivor);
         let inspected = machines.run_block("The majority of the voters is lost", 0).await;
         assert_eq!(inspected[0].code, Some(2), "{}", inspected[0].stderr);
@@ -309,7 +321,7 @@ fn the_backup_page_restores_every_acknowledged_payment() {
         let lost = index_of(&machines.credit(voters[0], 1));
         machines.kill(&[voters[0]]);
 
-        // All machines and their disks are lost.
+        // The first machine and its disk are lost.
         fs::rename(machines.path(voters[0], "/var/lib/gongji"), machines.path(voters[0], "/var/lib/old"))
             .expect("moved");
         machines.run_block_ok("Everything is lost", 0).await;
@@ -319,8 +331,6 @@ fn the_backup_page_restores_every_acknowledged_payment() {
         let new = machines.credit(voters[0], 1);
         assert!(index_of(&new) > lost, "an id may be given out twice: {} after {lost}", new[0].position);
         acknowledged.extend(new);
-        machines.add_other_node().await;
-        machines.assert_decided(voters[2], &acknowledged);
 
         // A node of the old cluster returns, and must not join even when it is asked to.
         machines.start(voters[1], "gongji start --node 32000001 --data-dir /var/lib/gongji/1").await;
@@ -332,7 +342,10 @@ fn the_backup_page_restores_every_acknowledged_payment() {
         let status: Value = serde_json::from_str(&status.stdout).expect("JSON");
         let applied = status["nodes"][0]["applied_index"].as_str().expect("an index").parse::<u64>();
         assert!(applied.expect("a number") < lost, "an old node has joined: {status}");
-        machines.assert_decided(voters[0], &acknowledged);
+        machines.kill(&[voters[1]]);
+
+        machines.add_other_nodes().await;
+        machines.assert_decided(voters[2], &acknowledged);
         // Backups continue in the same folder, and an earlier one can be chosen.
         machines.run_block_ok("Every day", 0).await;
     });

@@ -52,6 +52,7 @@ impl Site {
         for folder in ["/etc/gongji", "/var/lib", "/srv/"] {
             text = text.replace(folder, &format!("{}{folder}", self.root(machine).display()));
         }
+        text = text.replace("systemctl stop gongji", ":");
         text.replace("sudo -u gongji ", "").replace("sudo -u gongji-backup ", "")
     }
 
@@ -202,20 +203,25 @@ fn a_cluster_is_formed_and_restored_from_the_chinese_pages() {
 
         for (machine, mut node) in std::mem::take(&mut site.nodes) {
             node.kill();
-            fs::remove_dir_all(site.root(machine)).expect("the disk is lost");
-        }
-        for machine in [11, 41] {
-            site.give_new_id(machine);
+            fs::remove_dir_all(site.root(machine).join("var/lib/gongji/1")).expect("the disk is lost");
         }
         site.sh(OFFICE, "cp -a /srv/backup ../11/srv");
         site.follow(11, &blocks("restore", "全部丢失", "sh")[0]).await;
         let starting = blocks("restore", "启动新集群", "sh");
         site.follow(11, &starting[0]).await;
         assert_eq!(site.payment().await, paid);
-        for (machine, block) in [41, OFFICE, OFFICE].into_iter().zip(&starting[1..]) {
-            site.follow(machine, block).await;
+        for machine in [32, 41] {
+            site.follow(machine, &blocks("catch-up", "加入恢复后的集群", "sh")[0]).await;
         }
-        site.sh(OFFICE, &blocks("catch-up", "补录步骤", "sh").concat());
+        for block in &starting[1..] {
+            site.follow(OFFICE, block).await;
+        }
+        // No platform reports in this exercise, and no bridge runs.
+        let open = site.shell(OFFICE, "gongji catch-up --province 41").output().expect("sh runs");
+        let checklist = String::from_utf8_lossy(&open.stdout);
+        assert!(open.status.code() == Some(8) && checklist.contains("[ ] bills"), "{open:?}");
+        // A machine that is lost for good gets a node with a new id.
+        site.give_new_id(65);
         let bill =
             paying[1].lines().find(|line| line.starts_with("gongji send revise-bill")).expect("the payment");
         let father = &paid["beneficiary"];

@@ -58,6 +58,9 @@ pub async fn run(args: DeskArgs) -> Result<Exit> {
     for warning in Desk::check(&settings, nodes.keyring()?.as_ref())? {
         eprintln!("{}", tr!("warning: {}", warning));
     }
+    if new || !check {
+        runtime::require_own_disk(&settings.data_dir)?;
+    }
     if new {
         Desk::create_store(&settings)?;
     }

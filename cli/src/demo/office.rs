@@ -105,6 +105,7 @@ impl Office {
         let approver = hire(staff.approver, APPROVER_ROLES)?;
 
         let settings = Settings::read(&local::write(&folder, "desk.toml", &settings)?)?;
+        Desk::create_store(&settings)?;
         let desk =
             Desk::open(staff.desk.client(cluster)?, &settings, Some(PersonKey::new(PERSON_KEY)), None)?;
         tokio::spawn(Arc::new(desk).serve(listener, None, Box::pin(std::future::pending())));

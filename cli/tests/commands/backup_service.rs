@@ -1,8 +1,8 @@
 //! `gongji backup run` after faults. The whole-country test damages each kind of its files.
 
 use crate::backup::files;
-use crate::program::{CommandOutput, Secured, gongji, start_single_node, text};
-use crate::single_node::NODE;
+use crate::program::{CommandOutput, Secured, gongji, start_single_node, text, with_addresses};
+use crate::single_node::{NODE, SingleNode};
 use std::fs;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -234,4 +234,40 @@ async fn an_old_cluster_that_comes_back_is_not_archived_beside_its_successor() {
     new.gongji(run).await.done("");
     old.node.shutdown().await;
     new.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn nobody_goes_on_with_an_only_voter_whose_disk_was_reverted() {
+    let dir = tempfile::tempdir().expect("a folder");
+    let [data, image, folder] = ["node", "image", "backups"].map(|name| dir.path().join(name));
+    fs::create_dir(&folder).expect("a folder");
+    let settings = with_addresses(NODE, &data);
+    let run = ["backup", "run", "--out", text(&folder)];
+    let first = SingleNode::with(settings.clone()).await;
+    first.gongji(run).await.done("");
+    first.node.shutdown().await;
+    assert!(std::process::Command::new("cp").arg("-a").args([&data, &image]).status().expect("cp").success());
+
+    let lost = SingleNode::restart(settings.clone()).await;
+    let seen = lost.done(lost.national().register_area("320100")).await.index;
+    lost.gongji(run).await.done("");
+    let mut feed = lost.client.feed(Some(seen));
+    let next = feed.next().await.expect("a page").next;
+    let last_entry = feed.last_entry().to_owned();
+    lost.node.shutdown().await;
+    fs::remove_dir_all(&data).and_then(|()| fs::rename(&image, &data)).expect("reverted");
+
+    let reverted = SingleNode::restart(settings).await;
+    let archives = files(&folder, "log");
+    for code in 410_100..410_110 {
+        reverted.done(reverted.national().register_area(code.to_string())).await;
+    }
+    reverted.gongji(run).await.failed(8, "lacks log entries that the backups have");
+    assert_eq!(files(&folder, "log"), archives);
+    let resumed = reverted.client.feed(Some(next)).after_entry(&last_entry).next().await;
+    assert!(
+        matches!(resumed, Err(client::Error::Rejected { reason: Some(client::Reason::IndexInFuture), .. })),
+        "{resumed:?}"
+    );
+    reverted.node.shutdown().await;
 }

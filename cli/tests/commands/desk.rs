@@ -12,6 +12,7 @@ mod outages;
 mod person_key;
 mod process;
 mod releases;
+mod restores;
 mod settings;
 mod sign_in;
 mod supervision;

@@ -82,3 +82,22 @@ async fn the_holder_can_read_a_certificate_whatever_the_umask_of_the_signer() {
     let mode = |name: &str| dir.path().join(name).metadata().expect("a file").mode() & 0o777;
     assert_eq!([mode("operator.crt"), mode("operator.key")], [0o644, 0o600]);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn nothing_is_kept_in_memory() {
+    let Ok(folder) = tempfile::tempdir_in("/dev/shm") else {
+        return eprintln!("skipped: there is no /dev/shm");
+    };
+    let place = text(folder.path());
+    let commands: [&[&str]; 3] = [
+        &["start", "--new", "--insecure", "--province", "32", "--data-dir", place],
+        &["restore", "--from", place, "--data-dir", place, "--node", NODE],
+        &["backup", "run", "--out", place],
+    ];
+    for words in commands {
+        let mut command = crate::program::command(words);
+        command.env_remove(runtime::IN_MEMORY_VARIABLE);
+        crate::program::run(command).await.failed(2, "is in memory");
+    }
+    assert_eq!(fs::read_dir(&folder).expect("a folder").count(), 0);
+}

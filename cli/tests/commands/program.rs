@@ -195,6 +195,32 @@ impl Secured {
         Secured { cluster: SingleNode { node, clock, client }, dir, authority }
     }
 
+    /// Saves the backup to which [`Secured::restore`] goes back.
+    pub async fn save(&self) {
+        self.run("certs", &["backup", "save", "--out", &self.path("last.backup")]).await.done("saved ");
+    }
+
+    /// Loses the node's data, and restores the backup with the node's id, certificate and address.
+    pub async fn restore(self) -> Secured {
+        let keyring = Some(Keyring::open(self.path("own")).expect("a keyring"));
+        let [data_dir, backup] = ["node", "last.backup"].map(|name| self.path(name));
+        let Secured { dir, cluster: SingleNode { node, clock, client }, authority } = self;
+        let settings = Settings {
+            keyring,
+            clock: clock.clone(),
+            listen_peer: node.peer_address().to_string(),
+            listen_api: node.api_address().to_string(),
+            expected: node::offline::data_dir::Expected::Existing,
+            ..settings(NODE, Path::new(&data_dir))
+        };
+        node.shutdown().await;
+        std::fs::remove_dir_all(&data_dir).expect("lost");
+        crate::restore::create(&settings, &["restore", "--from", &backup]).await.done("new cluster ");
+        let node = Node::start(settings).await.expect("it starts");
+        wait_until("the node leads", async || client.policy().await.is_ok()).await;
+        Secured { dir, cluster: SingleNode { node, clock, client }, authority }
+    }
+
     /// Makes one more folder of certificates.
     pub fn issue(&self, folder: &str, names: &str) {
         issue_into(&self.authority, &self.dir.path().join("ca"), &self.dir.path().join(folder), names);

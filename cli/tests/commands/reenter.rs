@@ -250,8 +250,8 @@ fn write_rows(file: &Path, number: usize, rows: &[&str], today: &str) {
     std::fs::write(file, lines.join("\r\n") + "\r\n").expect("written");
 }
 
-/// Lets the hospital's further files have single rows.
-async fn note_first_file(cluster: &SingleNode) {
+/// Lets the hospital's files have single rows.
+async fn report_hospital(cluster: &SingleNode) {
     cluster.done(cluster.acting_as(Caller::institution(HOSPITAL)).report_caught_up("41")).await;
 }
 
@@ -277,7 +277,7 @@ async fn what_is_proved_lost_is_entered_once_and_the_rest_is_listed() {
     old.node.shutdown().await;
     let new = start(dir.path(), NODE + 1, &["restore", "--from", text(&backup)]).await;
     let file = dir.path().join("tills.csv");
-    note_first_file(&new).await;
+    report_hospital(&new).await;
     let reenter = async |flags: &[&str]| reenter(&new, &file, flags).await;
 
     for (number, (case, relation)) in CASES.iter().zip(&relations).enumerate() {
@@ -319,7 +319,7 @@ async fn what_is_proved_lost_is_entered_once_and_the_rest_is_listed() {
     }
     write_rows(&file, 0, &["B 100 family=unknown"], &today(&new));
     reenter(&[]).await.failed(2, "--no-family-aid");
-    reenter(&["--no-family-aid"]).await.done("rows entered again: 1").done("report-caught-up --province 41");
+    reenter(&["--no-family-aid"]).await.done("rows entered again: 1").done("gongji catch-up --province 41");
 
     // A refusal of the request's time must not send anybody to the patient.
     let last = CASES.len() - 1;
@@ -342,7 +342,7 @@ async fn the_bills_of_an_earlier_restore_are_entered_with_its_time() {
     old.node.shutdown().await;
 
     let new = start(dir.path(), NODE + 1, &["restore", "--from", text(&backup)]).await;
-    note_first_file(&new).await;
+    report_hospital(&new).await;
     for flags in [&[][..], &["--lost-after", "2026-01-06T09:30"]] {
         let output = reenter(&new, &file, flags).await;
         assert!(output.code == 8 && output.out.contains("add --lost-after"), "{output:?}");
@@ -400,7 +400,7 @@ async fn a_lost_row_that_the_till_has_reversed_since_is_not_entered() {
     let (dir, old) = start_single_node().await;
     let (new, _, relation) = restored(dir.path(), old).await;
     let file = dir.path().join("tills.csv");
-    note_first_file(&new).await;
+    report_hospital(&new).await;
     for (number, (infno, row)) in [("2208", "X -200 of=A"), ("2102", "B 50")].into_iter().enumerate() {
         let (message, sent) = message_of_the_hour(new.now(), number);
         let request = ids::request(&ids::hash(HOSPITAL, infno, &message, "N0"), sent);
@@ -449,7 +449,7 @@ async fn a_lost_bill_that_was_entered_without_its_leading_zeros_is_found_under_i
     let (dir, old) = start_single_node().await;
     let (new, _, relation) = restored(dir.path(), old).await;
     let file = dir.path().join("tills.csv");
-    note_first_file(&new).await;
+    report_hospital(&new).await;
     for (row, entered, used) in [
         ("77 50 message=B", "1", "250.00"),
         ("0077 50 message=B", "0", "250.00"),
@@ -471,9 +471,7 @@ async fn a_file_from_before_the_restore_is_refused_and_an_early_report_is_withdr
     reenter(&new, &file, &[]).await.failed(8, "older than the restore");
     assert_eq!(new.national().relation(&relation).await.expect("the relation").value.used, "200.00");
 
-    let report = ["send", "report-caught-up", "--province", "41", "--caller", "province:41"];
-    write_rows(&file, 0, &[" 0"], &today(&new));
-    reenter(&new, &file, &[]).await.failed(8, "it lacks the settlement A0");
+    let report = ["send", "report-caught-up", "--province", "41", "--caller", "national"];
     write_rows(&file, 0, &["A 200"], &today(&new));
     reenter(&new, &file, &[]).await.done("rows with aid: 1");
     new.gongji(report).await.done("done at");
@@ -500,7 +498,7 @@ async fn a_file_from_before_the_restore_is_refused_and_an_early_report_is_withdr
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_forgotten_file_is_awaited_after_the_report_and_again_after_the_next_restore() {
+async fn a_hospital_is_awaited_until_its_sums_agree_after_the_report_and_again_after_the_next_restore() {
     const OTHER: &str = "H41010000002";
     let (dir, old) = start_single_node().await;
     let (new, _, relation) = restored(dir.path(), old).await;
@@ -517,10 +515,22 @@ async fn a_forgotten_file_is_awaited_after_the_report_and_again_after_the_next_r
     let file = dir.path().join("tills.csv");
     write_rows(&file, 0, &["A 200"], &today(&new));
     reenter(&new, &file, &[]).await.done("rows with aid: 1");
-    new.done(henan.report_caught_up("41")).await;
+    assert_eq!(awaited(&new).await, [HOSPITAL, OTHER]);
+    let report_sums = async |code: &str| {
+        let day = ledger::Stamp(new.clock.now().0).day();
+        for day in [ledger::Day(day.0 - 1), day] {
+            let (year, month, date) = day.civil();
+            let day = format!("{year:04}-{month:02}-{date:02}");
+            let sums = client::v1::ReportSums { day, classes: "//".into(), agree: true };
+            new.done(new.acting_as(Caller::institution(code)).call(sums)).await;
+        }
+    };
+    report_sums(HOSPITAL).await;
+    new.done(new.national().report_caught_up("41")).await;
     assert_eq!(awaited(&new).await, [OTHER]);
     write_rows(&file, 0, &[&format!("B 50 at={OTHER}")], &today(&new));
     reenter(&new, &file, &[]).await.done("rows entered again: 1");
+    report_sums(OTHER).await;
     assert_eq!(awaited(&new).await, [""; 0]);
     assert_eq!(new.national().relation(&relation).await.expect("the relation").value.used, "250.00");
 
@@ -530,30 +540,6 @@ async fn a_forgotten_file_is_awaited_after_the_report_and_again_after_the_next_r
     let newer = start(folder.path(), NODE + 2, &["restore", "--from", text(&backup)]).await;
     assert_eq!(awaited(&newer).await, [HOSPITAL, OTHER]);
     newer.node.shutdown().await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_first_file_that_ends_before_a_later_bill_is_refused() {
-    let dir = tempfile::tempdir().expect("a folder");
-    let first = settings(NODE, &dir.path().join("node"));
-    let half_an_hour_ago = first.clock.now().0 - 1_800_000;
-    set(&first.clock, half_an_hour_ago - 60_000);
-    let old = SingleNode::with(first).await;
-    populate(&old, yuan("900.00")).await;
-    prepare(&old, 0, Kept::Paid).await;
-    let backup = save(&old, dir.path()).await;
-    old.node.shutdown().await;
-    let second = with_addresses(NODE + 1, &dir.path().join("new"));
-    create(&second, &["restore", "--from", text(&backup)]).await.done("new cluster ");
-    set(&second.clock, half_an_hour_ago);
-    let new = SingleNode::restart(second).await;
-    prepare(&new, 1, Kept::Paid).await;
-    new.clock.set_offset_ms(0);
-
-    let file = dir.path().join("tills.csv");
-    write_rows(&file, 0, &["A 200"], &today(&new));
-    reenter(&new, &file, &[]).await.failed(8, "it lacks the settlement A1");
-    new.node.shutdown().await;
 }
 
 /// Each lost bill would be claimed from its patient.
@@ -574,7 +560,7 @@ async fn nothing_is_entered_with_a_key_that_the_ledger_does_not_have() {
 async fn an_older_file_does_not_pay_what_a_till_has_reversed() {
     let (dir, old) = start_single_node().await;
     let (new, _, relation) = restored(dir.path(), old).await;
-    note_first_file(&new).await;
+    report_hospital(&new).await;
     configure(dir.path(), &platform(None).await.0, "");
     let gateway = GatewayProcess::start(dir.path(), &address(&new.node)).await;
     let data = serde_json::json!({"omsgid": "MB0", "oinfno": "2207"});

@@ -18,9 +18,6 @@ use client::v1::Payment;
 const SIGNATURE_HINT: &str =
     "网关已从报文中扣除共济支付。如因 cainfo 验签失败被拒绝，请经办机构在网关设置 input_unsigned = false";
 
-/// The `stmt_rslt` of sums that agree (对账平).
-const SUMS_AGREE: &str = "0";
-
 /// The result of subtracting the aid from a request.
 pub(super) enum Correction {
     /// The platform has answered the request without the aid.
@@ -166,7 +163,9 @@ impl Front {
 async fn report_result(exchange: &Exchange<'_>, answer: &mut Answer, days: Vec<String>) {
     let Some(result) = answer.output("stmtinfo").and_then(|info| info.text("stmt_rslt")) else { return };
     let classes = classes_of_sums(&exchange.data);
-    if exchange.ledger.report_sums(days, &classes, result == SUMS_AGREE).await.is_err() {
+    // 对账平 is "0" at some platforms, and "000000" at others.
+    let agree = result.parse() == Ok(0);
+    if exchange.ledger.report_sums(days, &classes, agree).await.is_err() {
         let text = "对账结果未能记入共济账本，请稍后重新对账";
         warn_uncertain(exchange, answer, "the ledger was not told the result of a lost day's sums", text);
     }

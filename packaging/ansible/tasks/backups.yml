@@ -14,6 +14,7 @@
       GONGJI_CERTS=/etc/gongji/backup
       BACKUP_FOLDER={{ backup_folder }}
       BACKUP_FLAGS={{ gongji_backup_flags | default('') }}
+      TEST_FLAGS={{ gongji_backup_test_flags | default('') }}
     dest: /etc/default/gongji-backup
     mode: "0644"
 

@@ -17,3 +17,4 @@
       {{ data_dir }} does not have the data of node {{ gongji_node }}. Correct gongji_node, or mount the disk.
       If the data are lost, disable the service, and give the node a new id.
     quiet: true
+  when: not is_restoring | default(false)

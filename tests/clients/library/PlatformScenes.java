@@ -65,6 +65,7 @@ public class PlatformScenes {
             }
             scenes.paysWhileTheOwnNodeIsUnfit(arguments[0]);
             scenes.anotherKeyGivesAWarningAndAnAlert();
+            new PlatformScenes(arguments[1].split("=")[0], arguments[1].split("=", 2)[1]).reportsWhenTheLostBillsAreBack();
         }
     }
 
@@ -246,6 +247,25 @@ public class PlatformScenes {
         Aid aid = tills.in.plain(() -> platform.settle(tills.transaction(), bill("other-key"), SHARE));
         Scenes.same("0.00 本次未使用共济支付：人员密钥与共济账本不一致", aid.toString());
         Scenes.same(true, platform.resend().get(0).contains("REASON_WRONG_PERSON_KEY"));
+    }
+
+    private void reportsWhenTheLostBillsAreBack() throws Exception {
+        Scanner operator = new Scanner(System.in, "UTF-8");
+        platform = platform(ledger);
+        System.out.println("save");
+        operator.nextLine();
+        Scenes.same(SHARE, tills.in.plain(() -> settle("lost")));
+        System.out.println("restore");
+        operator.nextLine();
+
+        eventually(() -> platform.resend().isEmpty() && count("gongji_restores") == 1);
+        Scenes.same(count("gongji_bills WHERE unsent_since > 0") == 0, hasBills());
+        eventually(() -> timer() == 0 && hasBills());
+        stands("lost", SHARE);
+    }
+
+    private static boolean hasBills() throws LedgerException {
+        return ledger.getRestore(gongji.v1.GetRestoreRequest.newBuilder().setProvince("41").build()).getRestore().getChecklist().getHasBills();
     }
 
     private Platform platform(LedgerClient client) {

@@ -60,6 +60,8 @@ pub struct Country {
     pub disturbed_until: Option<Instant>,
     /// True on the last day. The refund of a bill on it would hold a move back for a week, beyond the end of the test.
     pub are_tills_closed: bool,
+    /// True while everybody uses the app, and false while nobody does.
+    pub is_app_used: Option<bool>,
     /// The day on which the ledger was restored.
     pub restored_on: Option<Date>,
     /// The last number that a message, a bill, a card or a case has got.
@@ -231,7 +233,7 @@ impl Country {
 
     /// The person in the app, or the agency at its counter.
     pub fn app_or_counter(&mut self, person: usize) -> Role {
-        let is_in_app = self.chance(0.8);
+        let is_in_app = self.is_app_used.unwrap_or_else(|| self.chance(0.8));
         let person = &self.people[person];
         if is_in_app { person.app() } else { person.agency() }
     }

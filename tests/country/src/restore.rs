@@ -1,5 +1,7 @@
-//! All nodes are lost, and the backup lacks the last work of the tills. The provinces do what `docs/catch-up.md` says, while
-//! the tills go on. No settings file changes.
+//! All nodes are lost, and the backup lacks the last work of the counters and the tills. The provinces do what `docs/catch-up.md`
+//! says, while the tills go on. No settings file changes.
+
+pub mod desks;
 
 use crate::applications::read_answers;
 use crate::country::{Country, RECOVERY_TIME};
@@ -17,7 +19,7 @@ use crate::steps::founding::OUTSIDE;
 use crate::steps::{STEPS, quotas, till};
 use crate::story::Subject;
 use rand::seq::IndexedRandom;
-use serde_json::{Value, json};
+use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 use tests::program;
@@ -33,6 +35,8 @@ const HEADINGS: &str = "fixmedins_code,setl_id,init_setl_id,vali_flag,medins_set
 pub async fn lose_and_restore(country: &mut Country, processes: &mut Processes) {
     let senders = judge::compare_senders(country).await;
     processes.save_backup(&country.ledger).await;
+    let kept_items = country.sent_items.len();
+    desks::work(country).await;
     let rows = aided_rows(country);
     let (people, relations, mut bills) =
         (country.people.clone(), country.relations.clone(), country.bills.clone());
@@ -49,6 +53,7 @@ pub async fn lose_and_restore(country: &mut Country, processes: &mut Processes) 
     (country.people, country.relations, country.bills) = (people, relations, bills);
 
     processes.start_daemons().await;
+    desks::wait_for_repetition(country, kept_items).await;
     for (province, _) in OUTSIDE {
         if country.province(province).calls_ledger() {
             resend(country, province, &revisions).await;
@@ -56,11 +61,32 @@ pub async fn lose_and_restore(country: &mut Country, processes: &mut Processes) 
             reenter(country, province, &rows).await;
         }
     }
-    // The third province keeps no book, and its hospital has lost nothing.
-    for province in catching_up(country).await {
-        country.demand(&Role::Nation, "report_caught_up", json!({"province": province})).await;
-    }
     judge::compare_books(country).await;
+    let (with_gateway, _) =
+        OUTSIDE.into_iter().find(|(code, _)| !country.province(code).calls_ledger()).expect("one");
+    let early = catch_up(country, with_gateway).finish(&country.clock).await;
+    assert!(
+        early.code == Some(8) && early.stdout.contains("[ ] bills"),
+        "before the hospitals' sums: {early:?}"
+    );
+
+    judge::compare_days(country, country.clock.today()).await;
+    for province in catching_up(country).await {
+        catch_up(country, &province).run(&country.clock).await;
+    }
+    country.ensure(catching_up(country).await.is_empty(), "a province is still catching up");
+}
+
+/// The one command of a province. Without a gateway, it gives its word for the bills.
+fn catch_up(country: &Country, code: &str) -> Invocation {
+    let province = country.province(code);
+    let holder = if province.systems.is_some() { "bridge" } else { "province" };
+    let certs = country.ledger.certificates.folder_of(&format!("{holder}/{code}"));
+    let bridge = country.folder.join(format!("province-{code}/bridge.toml"));
+    let has_gateway = province.systems.is_some() && !province.calls_ledger();
+    Invocation::new(program::gongji(), &[&"catch-up", &"--certs", &certs, &"--bridge", &bridge])
+        .and(&["--addr", &country.ledger.addresses[0]])
+        .and(if has_gateway { &[] } else { &["--done", "bills"] })
 }
 
 async fn catching_up(country: &Country) -> Vec<String> {
@@ -92,7 +118,7 @@ fn is_standing(rows: &[Row], row: &Row) -> bool {
     row.cancels.is_none() && rows.iter().filter(|other| other.bill() == row.bill()).count() == 1
 }
 
-/// The work that is lost: a quota that nobody grants again, and that of the tills.
+/// The work that is lost: a quota that the app does not grant again, and that of the tills.
 async fn work(country: &mut Country) {
     let relations = country.relations.iter().enumerate();
     let relations = relations.filter(|(_, relation)| relation.is_active && country.is_inside(relation.donor));
@@ -100,7 +126,9 @@ async fn work(country: &mut Country) {
         .map(|(index, relation)| (index, relation.beneficiary))
         .min_by_key(|(_, patient)| total(&country.due_legs(*patient, 100_000)))
     {
+        country.is_app_used = Some(true);
         quotas::raise(country, index).await;
+        country.is_app_used = None;
         for _ in 0..4 {
             till::settle_for(country, patient).await;
         }
@@ -226,9 +254,6 @@ async fn reenter(country: &mut Country, province: &str, before: &[Row]) {
     country.ensure(listed == unpaid, &format!("the list must have the bills {unpaid:?}"));
     listed.iter().for_each(|_| country.story.counts.add(LISTED));
 
-    // The listed bills stay held after the province has finished.
-    let office = Role::Province(country.province(province).code);
-    country.demand(&office, "report_caught_up", json!({"province": province})).await;
     for settlement in new.iter().filter(|row| unpaid.contains(row.bill()) && is_standing(&new, row)) {
         till::cancel_lost(country, settlement).await;
     }

@@ -51,6 +51,7 @@ pub fn expected_kinds() -> Vec<String> {
                 .into_iter()
                 .chain([
                     operator::NEW_ACCOUNT,
+                    restore::desks::REPEATED,
                     restore::REENTERED,
                     restore::LISTED,
                     restore::RESENT,

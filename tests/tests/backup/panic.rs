@@ -62,17 +62,17 @@ async fn stopped_at(machines: &mut Machines) -> u64 {
 /// The recovered cluster loses a log, whose indexes are very high. Those that follow it still know of the bug.
 async fn survive_further_faults(machines: &mut Machines) {
     machines.kill(&[VOTERS[2]]);
-    for (file, _) in tests::corruption::files(&machines.path(VOTERS[2], "/var/lib/gongji/2/log")) {
+    for (file, _) in tests::corruption::files(&machines.path(VOTERS[2], "/var/lib/gongji/1/log")) {
         std::fs::write(file, "").expect("emptied");
     }
-    machines.start(VOTERS[2], "gongji start --node 41000002 --data-dir /var/lib/gongji/2").await;
+    machines.start(VOTERS[2], "gongji start --node 41000001 --data-dir /var/lib/gongji/1").await;
     wait_for_leader(machines, VOTERS[2]).await;
     assert_balance(machines, VOTERS[2], "97.00");
-    machines.kill(&[VOTERS[2]]);
+    machines.kill(&VOTERS[1..]);
 
     for (number, command) in [
         (3, "restore --from /srv/backup"),
-        (4, "recover --from /var/lib/gongji/2 --no-backups --accept-loss"),
+        (4, "recover --from /var/lib/gongji/1 --no-backups --accept-loss"),
     ] {
         machines.kill(&[VOTERS[0]]);
         let node = format!("--data-dir /var/lib/gongji/{number} --node 1100000{number}");
@@ -132,9 +132,10 @@ fn a_bug_in_a_rule_stops_payments_only_until_the_procedure_is_done() {
             "{preview:?}"
         );
 
+        machines.run_block_ok("Prepare", 0).await;
         machines.run_block_ok("All nodes stop at one entry", 0).await;
         machines.start_first_node().await;
-        machines.add_other_node().await;
+        machines.add_other_nodes().await;
         machines.assert_decided(VOTERS[2], &acknowledged);
 
         // The client retries at both nodes, and sends the bill under a new request id, too.

@@ -179,13 +179,40 @@ fn a_hospital_whose_file_was_forgotten_waits_although_its_province_has_reported(
         let backup = hospital.save_backup();
         let lost = hospital.settle(PATIENT, "390", "11").await;
         hospital.restore(&backup).await;
-        hospital.report(Caller::province("41")).await;
+        hospital.report(Caller::National).await;
 
+        // An empty file frees nobody, and neither do sums that differ.
+        reenter(&hospital.client, Vec::new(), None, false).await.expect("an answer");
+        let sums = groups(std::slice::from_ref(&lost)).remove(0);
+        assert_eq!(hospital.compare("3201", &sums).await, (false, true));
         hospital.assert_waits("2208", &lost.cancellation_data()).await;
         let period = json!({"begndate": lost.day(), "enddate": lost.day()});
         hospital.assert_waits("3203", &Row::sums(std::slice::from_ref(&lost), period)).await;
         hospital.cancel(&hospital.settle("TEST-NOBODY", "390", "11").await).await;
         assert_eq!(hospital.settle(PATIENT, "390", "11").await.aid(), 900);
+    });
+}
+
+#[test]
+fn a_hospital_has_caught_up_when_its_sums_agree() {
+    run(async |seed| {
+        let mut hospital = Hospital::open(seed).await;
+        let kept = hospital.settle(PATIENT, "390", "11").await;
+        let backup = hospital.save_backup();
+        let lost = hospital.settle(PATIENT, "390", "11").await;
+        let row = TillRow { time: "23:59:59".into(), ..hospital.till_row(&lost, None) };
+        hospital.restore(&backup).await;
+        hospital.report(Caller::National).await;
+        let rows = [kept, lost];
+        let claim = Row::sums(&rows, json!({"begndate": rows[0].day(), "enddate": rows[1].day()}));
+
+        assert_eq!(reenter(&hospital.client, vec![row], None, false).await.expect("an answer").entered, 1);
+        hospital.assert_waits("3203", &claim).await;
+        // Soon after midnight, the loss may have begun yesterday.
+        for sums in groups(&rows).into_iter().chain([empty_day(1)]) {
+            assert!(hospital.compare("3201", &sums).await.0, "{sums}");
+        }
+        assert!(hospital.compare("3203", &claim).await.0);
     });
 }
 

@@ -23,6 +23,7 @@ pub(super) fn sign(folder: &Path, ca: &Path, days: u32) -> Result<(), CliError> 
 
     let mut issued = Vec::new();
     for (key, path, name) in requests {
+        let days = if stands_in(&name) { 1 } else { days };
         let certificate = authority.issue(std::slice::from_ref(&name), &[], &key, from_now(days * DAY)).map_err(|error| {
             from_issue(error).because(tr!("the request is {file}; for a new key, delete the old one on its host, and run request.yml again", path.display()))
         })?;
@@ -38,6 +39,9 @@ pub(super) fn sign(folder: &Path, ca: &Path, days: u32) -> Result<(), CliError> 
         let path = path.with_extension("crt");
         files::write(&path, &certificate)?;
         show::line(format!("{}  {name}: {}", path.display(), rights_of(&name)));
+        if stands_in(&name) {
+            show::line(tr!("  it only stands in for a first payment, so it lasts one day"));
+        }
     }
     // During a change of the authority, the folder's ca.crt has both.
     let own = read(&ca.join("ca.crt"))?;
@@ -53,6 +57,11 @@ pub(super) fn sign(folder: &Path, ca: &Path, days: u32) -> Result<(), CliError> 
         "check the names, compare the fingerprint with the one that the sender tells you, then send the folder back"
     ));
     Ok(())
+}
+
+/// True for the app and for institutions. They are no part of a deployment, and can move other people's money.
+fn stands_in(name: &Name) -> bool {
+    matches!(name, Name::Platform | Name::Institution(_))
 }
 
 /// The request and the name in a line of the list.
@@ -116,5 +125,26 @@ mod tests {
         let names =
             keys.pairs().map(|pair| keys.authorities().own(pair).expect("valid").names[0].to_string());
         assert_eq!(names.collect::<Vec<_>>(), ["gateway/32", "desk/32"]);
+    }
+
+    #[test]
+    fn a_stand_in_lasts_a_day() {
+        let root = tempfile::tempdir().expect("a folder");
+        let [ca, batch] = ["ca", "batch"].map(|name| root.path().join(name));
+        super::super::ca(&ca, "gongji").expect("an authority");
+        let lines =
+            [("a", "platform"), ("b", "institution/H32050000001"), ("c", "operator")].map(|(file, name)| {
+                issue::request(&batch, file, &name.parse().expect("a name")).expect("a request");
+                format!(
+                    "{file}.csr {name} {}\n",
+                    digest(&read(&batch.join(format!("{file}.csr"))).expect("read"))
+                )
+            });
+        std::fs::write(batch.join("requests.txt"), lines.concat()).expect("written");
+        sign(&batch, &ca, 365).expect("signed");
+
+        let keys = client::Keyring::open(&batch).expect("certificates").keys();
+        let ends = keys.pairs().map(|pair| keys.authorities().own(pair).expect("valid").until);
+        assert_eq!(ends.map(|end| end < from_now(2 * DAY).end).collect::<Vec<_>>(), [true, true, false]);
     }
 }

@@ -128,3 +128,18 @@ async fn a_death_is_outdated_when_it_would_end_other_relations_than_its_approver
     li.carry_out(json!({"release_relation": {"relation": ledger.relation}})).await;
     desk.browser("wang").click("approve", &item).await.in_state("outdated");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_clerk_cannot_give_past_the_desk() {
+    let ledger = Ledger::new().await;
+    ledger.secured.issue("li", "staff/320500/li");
+    let gift = ["send", "set-quota", "--relation", &ledger.relation, "--amount", "3000"];
+    let sent = ledger.secured.run("li", &gift).await;
+    assert!(sent.code != 0 && format!("{sent:?}").contains("desk"), "{sent:?}");
+    assert_eq!(ledger.unused().await, "400.00");
+    ledger
+        .secured
+        .run("li", &["send", "release-relation", "--relation", &ledger.relation])
+        .await
+        .done("done");
+}

@@ -64,3 +64,13 @@ async fn metrics_of_the_desk_are_published() {
     assert!(text.contains("gongji_desk_connections 0"), "{text}");
     check_metrics("desk", &text, include_str!("../../../../docs/monitoring/desk-alerts.yml"));
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_desk_whose_disk_is_not_mounted_does_not_begin_without_items() {
+    let ledger = super::ledger::Ledger::new().await;
+    let mut desk = ledger.desk("32").await;
+    desk.kill();
+    std::fs::rename(desk.folder.join("data"), desk.folder.join("unmounted")).expect("moved");
+    crate::program::run(desk.command().into()).await.failed(9, "--new");
+    assert!(!desk.folder.join("data").exists());
+}

@@ -85,7 +85,9 @@ impl DeskProcess {
     /// Starts the desk. One that runs is killed first.
     pub async fn start(&mut self) {
         self.kill();
-        let mut server = Server::start(self.command(), &self.folder.join("log"), None).expect("it runs");
+        let mut command = self.command();
+        command.args((!self.folder.join("log").exists()).then_some("--new"));
+        let mut server = Server::start(command, &self.folder.join("log"), None).expect("it runs");
         let line = server.ready(HANG_TIMEOUT).await.unwrap_or_else(|exit| panic!("{exit}"));
         let addresses = line.strip_prefix("ready desk=").and_then(|rest| rest.split_once(" monitor="));
         let (address, monitor) = addresses.expect("two addresses");

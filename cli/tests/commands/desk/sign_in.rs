@@ -156,3 +156,23 @@ async fn other_sites_can_only_link_to_the_page() {
     assert_eq!(ledger.unused().await, "400.00");
     li.with("sec-fetch-site: same-origin").finish("send", &draft).await.in_state("done");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn both_keys_of_a_renewed_authority_sign_in_and_revoke() {
+    let ledger = Ledger::new().await;
+    let mut desk = ledger.desk_via("32", &ledger.address());
+    let next = desk.folder.join("next");
+    std::fs::create_dir(&next).expect("a folder");
+    let renewed = super::authority::Authority::new(&next, "staff");
+    renewed.revoke(&["both"]);
+    for name in ["staff.crt", "staff.crl"] {
+        let texts = [&desk.folder, &next].map(|folder| std::fs::read(folder.join(name)).expect("a file"));
+        std::fs::write(desk.folder.join(name), texts.concat()).expect("written");
+    }
+    desk.start().await;
+
+    desk.browser("li").get("/desk/me").await.ok();
+    desk.browser_with(Some(&renewed.issue("wang"))).get("/desk/me").await.ok();
+    let revoked = desk.browser_with(Some(&renewed.issue("both")));
+    assert!(revoked.request("GET /desk/me", "", "").await.ok().is_none_or(|answer| answer.status == 403));
+}

@@ -318,3 +318,28 @@ async fn an_export_without_statuses_fails() {
     assert_eq!([job.has_failed(Persons).await, job.has_failed(Institutions).await], [Some(true); 2]);
     job.secured.cluster.node.shutdown().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_exports_that_a_restore_has_lost_are_loaded_again_after_the_bills() {
+    let job = Job::new().await;
+    job.deliver("institutions.csv", INSTITUTIONS, "");
+    job.deliver("persons-1.csv", &persons(&[(1, "正常"), (2, "正常")]), "");
+    job.run(&[]).await.done("persons-1.csv is loaded");
+    job.secured.save().await;
+    job.deliver("persons-2.csv", &persons(&[(1, "停保"), (3, "正常")]), "");
+    job.run(&[]).await.done("persons-2.csv is loaded");
+
+    let job = Job { secured: job.secured.restore().await, ..job };
+    job.deliver("persons-3.csv", &persons(&[(3, "停保")]), "");
+    job.run(&[]).await.done("wait for the lost bills");
+    assert_eq!([job.status(1).await, job.status(3).await], [Some(Status::Normal), None]);
+    let open = job.secured.run("32", &["catch-up", "--done", "bills"]).await;
+    assert!(open.code == 8 && open.out.contains("[ ] daily-job"), "{open:?}");
+
+    let again = job.run(&[]).await.done("persons-2.csv is loaded");
+    assert!(!again.out.contains("persons-1.csv"), "{again:?}");
+    assert_eq!([job.status(1).await, job.status(3).await], [Some(Status::Stopped); 2]);
+    assert_eq!(job.run(&[]).await.done("").out, "");
+    job.secured.run("32", &["catch-up"]).await.done("has caught up");
+    job.secured.cluster.node.shutdown().await;
+}

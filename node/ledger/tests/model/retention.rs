@@ -84,7 +84,9 @@ impl Model {
                 })
         };
         let is_first = matches!(payment.cancellations[..], [only] if only.number.is_none() && !only.reversed);
-        is_first
+        // Below level 10, another cancellation may have claimed the money (rule `earlier-claims`).
+        self.rule_level >= 10
+            && is_first
             && is_in_doubt(payment)
             && payment
                 .cancelled_by

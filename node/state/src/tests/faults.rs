@@ -317,3 +317,37 @@ fn rules_that_this_program_does_not_know_end_the_state_before_they_count() {
     let state = State::open(root.path(), small_settings()).expect("open");
     log.assert_replays_to_end(&state, "after the fault");
 }
+
+#[test]
+fn neither_a_stall_nor_a_panic_in_a_build_of_indexes_is_damage() {
+    let log = TestLog::random(47, SHAPE);
+    let (root, state) = replayed(&log, 50);
+    state.checkpoint().expect("checkpoint");
+    drop(state);
+    let open_without_keys = |steps: Steps| {
+        let keys = root.path().join("sm/gen-1/keys");
+        files_named(&keys, "").iter().for_each(|(_, file)| std::fs::remove_file(file).expect("removed"));
+        let open_timeout = Duration::from_secs(1);
+        State::open(root.path(), StateSettings { steps, open_timeout, ..small_settings() })
+    };
+
+    let (armed, steps) = panicking("part indexed");
+    armed.store(true, Ordering::Relaxed);
+    for _ in 0..3 {
+        let opened =
+            std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| open_without_keys(steps.clone())));
+        assert!(!matches!(opened, Ok(Ok(_))), "the state was discarded");
+    }
+
+    let has_stalled = Arc::new(AtomicBool::new(false));
+    let stalled = has_stalled.clone();
+    let stall = Steps::new(move |step| {
+        if step == "part indexed" && !stalled.swap(true, Ordering::Relaxed) {
+            std::thread::sleep(Duration::from_secs(2));
+        }
+    });
+    let state = open_without_keys(stall).expect("open");
+    assert!(has_stalled.load(Ordering::Relaxed) && !root.path().join("quarantine").exists());
+    assert_eq!(state.applied().index(), 50);
+    log.assert_replays_to_end(&state, "after the stall");
+}

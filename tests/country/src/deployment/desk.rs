@@ -103,7 +103,7 @@ impl Desk {
             browsers: staff.iter().map(|clerk| (*clerk, browser(*clerk))).collect(),
             invocation: Invocation::new(
                 program::gongji(),
-                &[&"desk", &"--config", &config, &"--certs", &certs, &"--addr", &nodes],
+                &[&"desk", &"--new", &"--config", &config, &"--certs", &certs, &"--addr", &nodes],
             ),
             log: folder.join("desk.log"),
             clock: clock.clone(),

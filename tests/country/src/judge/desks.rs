@@ -37,8 +37,9 @@ struct Attribution {
 /// Checks that the exported decisions with a desk's certificate are the transactions of the items, one for each.
 pub fn compare_decisions(country: &Country, export: &[Value]) {
     let is_of_desk = |line: &&Value| country.desks.iter().any(|desk| line["sender"]["serial"] == desk.serial);
+    let is_of_item = |line: &&Value| line["transaction"]["report_repeated"].is_null();
     let mut recorded: BTreeMap<String, &Value> =
-        export.iter().filter(is_of_desk).map(|line| (decision_id(line), line)).collect();
+        export.iter().filter(is_of_desk).filter(is_of_item).map(|line| (decision_id(line), line)).collect();
     for item in &country.sent_items {
         for result in &item.results {
             let line = recorded.remove(&decision_id(result));

@@ -14,7 +14,7 @@ mod readings;
 mod senders;
 
 pub use banks::{compare_banks, told};
-pub use desks::compare_items;
+pub use desks::{compare_items, decision_id};
 pub use people::compare_registers;
 pub use senders::{compare_restored_senders, compare_senders};
 

@@ -60,7 +60,7 @@ pub async fn bind_newcomer(country: &mut Country) -> Option<()> {
 
 /// The request names the insurances that both really have. The beneficiary accepts if the policy needs that, and the
 /// donor gives the first quota.
-async fn propose(country: &mut Country, donor: usize, beneficiary: usize) -> Option<()> {
+pub async fn propose(country: &mut Country, donor: usize, beneficiary: usize) -> Option<()> {
     read_answers(country).await;
     let has_moved = country.insurance_of(donor)?.area != country.people[donor].area;
     let role = if has_moved { country.people[donor].app() } else { country.app_or_counter(donor) };

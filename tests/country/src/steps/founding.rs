@@ -90,6 +90,7 @@ pub fn parties(mut rng: StdRng, clock: Clock, folder: &Path, ledger: Ledger) -> 
         last_family: None,
         disturbed_until: None,
         are_tills_closed: false,
+        is_app_used: None,
         restored_on: None,
         serial: Default::default(),
     }

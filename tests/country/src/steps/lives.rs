@@ -164,7 +164,13 @@ pub async fn die(country: &mut Country) -> Option<()> {
 
 /// A clerk registers the death of the wrong person. The province revokes it, and the heirs return the estate.
 pub async fn register_death_by_mistake(country: &mut Country) -> Option<()> {
-    let (index, person) = country.pick_person(|_| true)?;
+    let (index, _) = country.pick_person(|_| true)?;
+    mistake_death(country, index).await;
+    Some(())
+}
+
+pub async fn mistake_death(country: &mut Country, index: usize) {
+    let person = country.people[index].clone();
     let estate = register_death(country, index, &person).await;
     tokio::time::sleep(country.reaction_time()).await;
     let province = Role::Province(country.province(person.area).code);
@@ -176,7 +182,6 @@ pub async fn register_death_by_mistake(country: &mut Country) -> Option<()> {
         country.demand(&Role::Agency(area), "return_payout", fields).await;
         country.province_mut(area).book(index, estate);
     }
-    Some(())
 }
 
 /// A province suspends a person while the tills go on working.

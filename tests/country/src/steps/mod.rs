@@ -14,7 +14,7 @@ pub mod founding;
 pub mod ids;
 mod institutions;
 pub mod jobs;
-mod lives;
+pub mod lives;
 pub mod quotas;
 pub mod revisions;
 pub mod till;

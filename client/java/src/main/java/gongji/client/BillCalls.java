@@ -12,6 +12,8 @@ import gongji.v1.GetRestoreRequest;
 import gongji.v1.ReconcileRequest;
 import gongji.v1.ReconcileRow;
 import gongji.v1.ReplyHeader;
+import gongji.v1.ReportRepeated;
+import gongji.v1.Restore;
 import gongji.v1.ReviseBill;
 import java.math.BigDecimal;
 import java.time.Duration;
@@ -72,6 +74,17 @@ final class BillCalls {
     /** Asks the own node first, so that all calls return to it once it answers. No patient waits, so there is time for two silent nodes. */
     ReplyHeader header() {
         return call(() -> until(deadline() + BUDGET.toNanos()).fromFirstNode().getRestore(GetRestoreRequest.getDefaultInstance()).getHeader());
+    }
+
+    /** Says that the bills were sent again after the restore of that second, if the province's checklist waits for that. */
+    void reportRepeated(String province, long restoredAt) {
+        Restore restore = call(() -> until(deadline()).getRestore(GetRestoreRequest.newBuilder().setProvince(province).build()).getRestore());
+        if (restore.getRestoredAt().getSeconds() * 1000 != restoredAt || !restore.hasChecklist() || restore.getChecklist().getHasBills()) return;
+        Answer answer = call(() -> {
+            LedgerClient office = until(deadline()).actingAs(Callers.province(province));
+            return office.submit(office.prepare(ReportRepeated.newBuilder().setProgram("bills").setRestoredAt(restore.getRestoredAt()).build()));
+        });
+        if (answer.getOutcome() != Answer.Outcome.DONE) throw PlatformException.of(answer);
     }
 
     void readDay(String province, LocalDate day, Consumer<ReconcileRow> rows) {

@@ -72,6 +72,17 @@ final class BillTable {
         });
     }
 
+    /** The province of the bills, unless there is none. */
+    Optional<String> province() {
+        return database.autoCommit(own -> {
+            try (PreparedStatement statement = prepare(own, 0, "SELECT MIN(issuer) FROM gongji_bills"); ResultSet found = statement.executeQuery()) {
+                found.next();
+                // An issuer is a province, or an institution whose code has the province after its letter.
+                return Optional.ofNullable(found.getString(1)).map(issuer -> issuer.replaceFirst("^\\D", "").substring(0, 2));
+            }
+        });
+    }
+
     /** Gives a row a higher revision, before the ledger hears of it. The lock is null unless a message sends it. */
     void mark(Row row, int revision, String lock) {
         long now = System.currentTimeMillis();

@@ -59,6 +59,8 @@ public final class Platform {
     private final Settlements settlements;
     /** The time of the last restore whose rows are marked. */
     private volatile long restoredAt;
+    /** The time by which they were marked, until the ledger knows that they are sent. Otherwise 0. */
+    private volatile long markedAt;
 
     /**
      * Creates an instance, and checks its tables. Call {@link #resend} before the first bill, which also opens the connections.
@@ -127,7 +129,7 @@ public final class Platform {
     }
 
     /**
-     * Brings the ledger to the committed aid of the unsent bills. Call it every minute.
+     * Brings the ledger to the committed aid of the unsent bills, and tells it when a restore lacks none. Call it every minute.
      *
      * @return the texts of alerts: for each bill that has been unsent for an hour, and for a wrong request, certificate, clock or key
      */
@@ -135,6 +137,7 @@ public final class Platform {
         try {
             noteRestore(ledger.header());
             mend(table.select("unsent_since > 0 AND changed <= ?", System.currentTimeMillis() - SETTLED.toMillis()), BillCalls::deadline);
+            reportRepeated();
         } catch (PlatformException failure) {
             if (failure.getKind() == Kind.DATABASE) throw failure;
             Retry.LOG.warning("no bill is sent again now: " + failure.getMessage());
@@ -285,8 +288,18 @@ public final class Platform {
         long at = header.getRestoredAt().getSeconds() * 1000;
         if (at == 0 || at == restoredAt) return false;
         table.markAfterRestore(at, header.getLostAfter().getSeconds() * 1000 - MARGIN.toMillis());
+        markedAt = System.currentTimeMillis();
         restoredAt = at;
         return true;
+    }
+
+    /** Ticks the bills off the province's checklist, once all that a restore may have lost are sent. */
+    private void reportRepeated() {
+        long restore = restoredAt;
+        long marked = markedAt;
+        if (marked == 0 || !table.select("unsent_since <= ?", marked).isEmpty()) return;
+        table.province().ifPresent(province -> ledger.reportRepeated(province, restore));
+        if (restore == restoredAt) markedAt = 0;
     }
 
     private Row rowOf(Bill bill) {
