@@ -152,7 +152,7 @@ mod tests {
                 JsonCodec::of("Transaction").read(&json!({name: {}}).to_string()).expect("a transaction");
             assert_eq!(
                 message.call.as_ref().and_then(Rule::of).is_some(),
-                row.contains("`staff/") || WITHDRAWN.contains(&&**name),
+                row.contains("`staff/") || name == "set_quota" || WITHDRAWN.contains(&&**name),
                 "{name}"
             );
             for office in [Office::National, Office::Province(32), Office::Area(320_500)] {

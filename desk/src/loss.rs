@@ -5,17 +5,17 @@ use crate::error::Result;
 use crate::item::{Item, State};
 use crate::results::{self, is_refusal};
 use client::Client;
-use proto::v1::{ApplicationState, Restore, Side};
+use proto::v1::{self, ApplicationState, Side};
 use serde_json::Value;
 use spreadsheet::yuan;
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-/// The part of the log that a restore has lost.
+/// The parts of the log that one or more restores have lost.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Loss {
-    indexes: Range<u64>,
+    parts: Vec<Range<u64>>,
     /// Nothing that was decided before this time is lost.
     pub after: SystemTime,
 }
@@ -32,28 +32,32 @@ pub enum Funding {
 }
 
 impl Loss {
-    pub fn of(restore: &Restore) -> Loss {
-        let after = restore.lost_after.and_then(|time| time.try_into().ok()).unwrap_or(UNIX_EPOCH);
-        Loss { indexes: restore.lost_from_index..restore.resumed_index, after }
+    pub fn of(losses: &[v1::Loss]) -> Loss {
+        let after = losses.iter().filter_map(|loss| SystemTime::try_from(loss.lost_after?).ok()).min();
+        let parts = losses.iter().map(|loss| loss.from_index..loss.resumed_index).collect();
+        Loss { parts, after: after.unwrap_or(UNIX_EPOCH) }
     }
 
     pub fn is_empty(&self) -> bool {
-        self.indexes.is_empty()
+        self.parts.is_empty()
+    }
+
+    fn has_index(&self, index: u64) -> bool {
+        self.parts.iter().any(|part| part.contains(&index))
     }
 
     fn has_result(&self, result: &Value) -> bool {
-        !is_refusal(result)
-            && results::position(result).is_some_and(|(index, _)| self.indexes.contains(&index))
+        !is_refusal(result) && results::position(result).is_some_and(|(index, _)| self.has_index(index))
     }
 
-    /// True for the id of a record that was made in the lost part.
+    /// True for the id of a record that was made in a lost part.
     fn has_id(&self, id: &str) -> bool {
-        wire::position_from_proto("id", id).is_ok_and(|position| self.indexes.contains(&position.index))
+        index_of(id).is_some_and(|index| self.has_index(index))
     }
 
-    /// True for the id of a record that was made before the lost part.
+    /// True for the id of a record that was kept, and made before a lost part.
     pub fn precedes(&self, id: &str) -> bool {
-        wire::position_from_proto("id", id).is_ok_and(|position| position.index < self.indexes.start)
+        !self.has_id(id) && index_of(id).is_some_and(|index| self.parts.iter().any(|part| index < part.start))
     }
 
     /// True if an item counts as done, and the ledger lacks a step of it.
@@ -140,16 +144,21 @@ impl Loss {
                 Err(client::Error::Absent { .. }) => continue,
                 relations => relations?,
             };
-            let mut same = relations
-                .into_iter()
-                .filter(|found| found.donor == donor && found.beneficiary == beneficiary);
-            let is_new = |id: &String| {
-                wire::position_from_proto("id", id).is_ok_and(|position| position.index >= self.indexes.end)
+            let is_successor = |found: &v1::Relation| {
+                found.donor == donor
+                    && found.beneficiary == beneficiary
+                    && index_of(&found.relation) > index_of(id)
             };
-            return Ok(same.next().map(|found| found.relation).filter(is_new));
+            if let Some(found) = relations.into_iter().find(is_successor) {
+                return Ok(Some(found.relation));
+            }
         }
         Ok(None)
     }
+}
+
+fn index_of(id: &str) -> Option<u64> {
+    wire::position_from_proto("id", id).ok().map(|position| position.index)
 }
 
 /// The place of an item's first lost decision, by which items are sent again in their order.

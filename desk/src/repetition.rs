@@ -15,7 +15,7 @@ use client::trust::Office;
 use client::{Caller, Client};
 use ledger::query::catch_up::MAX_WAIT_FOR_BILLS;
 use prost_types::Timestamp;
-use proto::v1::{ReportRepeated, Restore};
+use proto::v1::{ProgramReport, ReportRepeated, Restore};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
@@ -47,17 +47,13 @@ pub struct Repetition {
 /// The work for the last restore that the desk has seen.
 #[derive(Clone)]
 struct Progress {
-    /// None if there was none.
-    restore: Option<Restore>,
-    /// The items that it may have touched.
+    /// Its time. None if there was none.
+    restored_at: Option<Timestamp>,
+    /// What it and recent ones before it have lost.
+    loss: Loss,
+    /// The items that they may have touched.
     items: Vec<ItemId>,
     is_reported: bool,
-}
-
-impl Progress {
-    fn restored_at(&self) -> Option<Timestamp> {
-        self.restore.as_ref()?.restored_at
-    }
 }
 
 impl Repetition {
@@ -72,25 +68,33 @@ impl Repetition {
         let restore = self.client.restore_in(&province).await?.value;
         let restored_at = restore.as_ref().and_then(|restore| restore.restored_at);
         let mut progress = self.progress.lock().await;
-        if progress.as_ref().is_some_and(|known| known.restored_at() == restored_at) {
+        if progress.as_ref().is_some_and(|known| known.restored_at == restored_at) {
             return Ok(());
         }
-        let mut programs =
-            restore.iter().flat_map(|restore| &restore.checklist).flat_map(|list| &list.programs);
-        let is_reported = programs.any(|program| program.program == self.name && program.has_repeated);
-        let mut items = Vec::new();
-        if let Some(loss) = restore.as_ref().map(Loss::of).filter(|loss| !loss.is_empty()) {
-            items = match is_reported {
-                true => list_undone(workflow, &loss, restored_at).await?,
-                false => find_touched(workflow, &loss).await?,
-            };
+        let Restore { losses, checklist, .. } = restore.unwrap_or_default();
+        let own =
+            checklist.into_iter().flat_map(|list| list.programs).find(|program| program.program == self.name);
+        let ProgramReport { has_repeated: is_reported, settled_losses, .. } = own.unwrap_or_default();
+        let (settled, open) = losses.split_at(losses.len().min(settled_losses as usize));
+        let [settled, loss] = [settled, open].map(Loss::of);
+        let mut items = BTreeSet::new();
+        if !settled.is_empty() {
+            items.extend(list_undone(workflow, &settled, restored_at).await?);
+        }
+        if !loss.is_empty() {
+            items.extend(find_touched(workflow, &loss).await?);
         }
         tracing::info!(
             name = self.name,
             items = items.len(),
             "the desk has compared its items with the ledger's last restore"
         );
-        *progress = Some(Progress { restore, items, is_reported });
+        *progress = Some(Progress {
+            restored_at,
+            loss: Loss::of(&losses),
+            items: Vec::from_iter(items),
+            is_reported,
+        });
         Ok(())
     }
 
@@ -107,15 +111,13 @@ impl Repetition {
     async fn round(&self, workflow: &Arc<Workflow>) -> Result<bool> {
         self.notice(workflow).await?;
         let Some(progress) = self.progress.lock().await.clone() else { return Err(Error::bug()) };
-        if let Some(restore) = &progress.restore
-            && !self.repeat(workflow, restore, &progress.items).await?
-        {
+        if !self.repeat(workflow, &progress.loss, &progress.items).await? {
             return Ok(true);
         }
-        let restored_at = progress.restored_at();
+        let restored_at = progress.restored_at;
         let is_reported = progress.is_reported || self.report(restored_at).await?;
         if let Some(known) =
-            self.progress.lock().await.as_mut().filter(|known| known.restored_at() == restored_at)
+            self.progress.lock().await.as_mut().filter(|known| known.restored_at == restored_at)
         {
             known.items.clear();
             known.is_reported = is_reported;
@@ -141,8 +143,7 @@ impl Repetition {
     }
 
     /// Takes each item as far as it can go now. Returns true if all have ended.
-    async fn repeat(&self, workflow: &Arc<Workflow>, restore: &Restore, ids: &[ItemId]) -> Result<bool> {
-        let loss = Loss::of(restore);
+    async fn repeat(&self, workflow: &Arc<Workflow>, loss: &Loss, ids: &[ItemId]) -> Result<bool> {
         let mut items = Vec::new();
         for id in ids {
             items.push(workflow.store.get(*id).await?);
@@ -157,7 +158,7 @@ impl Repetition {
                 // Settings, clearings and institutions keep their order among themselves.
                 persons.insert(String::new());
             }
-            let mut item = follow(workflow, &loss, item).await?;
+            let mut item = follow(workflow, loss, item).await?;
             if item.state == State::Lost && self.not_repeated.contains(&item.id) {
                 item = workflow.change(&item, |item| item.state = State::Withdrawn).await?;
             } else if item.state == State::Lost && persons.is_disjoint(&unfinished) {
@@ -166,11 +167,11 @@ impl Repetition {
                 loss.rename(&client, &mut next, &successors).await?;
                 let prospect = loss::prospect(&client, &next).await?;
                 if prospect != Prospect::Same && has_bills.is_none() {
-                    has_bills = Some(self.have_all_their_bills().await?);
+                    has_bills = Some(self.client.provinces_without_bills().await?.is_empty());
                 }
                 if prospect == Prospect::Same || has_bills == Some(true) || has_waited_enough(&item) {
                     item = workflow.send_again(&item, release(next, prospect)).await?;
-                    item = follow(workflow, &loss, item).await?;
+                    item = follow(workflow, loss, item).await?;
                 }
             }
             successors.extend(loss::successors(&item));
@@ -181,17 +182,6 @@ impl Repetition {
             }
         }
         Ok(unfinished.is_empty())
-    }
-
-    async fn have_all_their_bills(&self) -> Result<bool> {
-        for province in self.client.restore().await?.value.unwrap_or_default().catching_up {
-            let checklist =
-                self.client.restore_in(province).await?.value.and_then(|restore| restore.checklist);
-            if checklist.is_some_and(|checklist| !checklist.has_bills) {
-                return Ok(false);
-            }
-        }
-        Ok(true)
     }
 }
 

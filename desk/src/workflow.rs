@@ -200,7 +200,10 @@ impl Workflow {
         if item.state != from || self.catch_up(&item).await? {
             return Ok(());
         }
-        self.repetition.notice(self).await?;
+        // A lost item must keep a clerk from doing the same for a person again.
+        if !item.persons().is_empty() {
+            self.repetition.notice(self).await?;
+        }
         let review = self.review(&item, staff).await?;
         let check = (from == State::Waiting).then(|| command.to_check());
         let change = move |item: &mut Item| match review {

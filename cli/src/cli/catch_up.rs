@@ -49,18 +49,14 @@ pub async fn run(args: CatchUpArgs) -> Result<Exit, CliError> {
     let client = args.nodes.client()?.acting_as(scope.caller()).within(RESPONSE_TIMEOUT);
     let province = &scope.code;
     let (restore, checklist) = read(&client, province).await?;
-    let [restored_at, lost_after] = [restore.restored_at, restore.lost_after].map(|time| {
-        time.and_then(|time| node::wire::stamp_from_proto("", &time).ok())
-            .map(format_stamp)
-            .unwrap_or_default()
-    });
-    show::line(tr!("the ledger was restored at {}, and its last payment is of {}", restored_at, lost_after));
+    let restored_at = restore.restored_at.and_then(|time| node::wire::stamp_from_proto("", &time).ok());
+    show::line(tr!("the ledger was restored at {}", restored_at.map(format_stamp).unwrap_or_default()));
     if !restore.catching_up.contains(province) {
         client.province(province).await?;
         show::line(tr!("province {province} has caught up", province));
         return Ok(Exit::Done);
     }
-    if restore.lost_from_index == 0 {
+    if restore.losses.is_empty() {
         show::warning(tr!(
             "the restored ledger was below rule level 10, so the clerks repeat their own work: docs/catch-up.md"
         ));
@@ -77,6 +73,13 @@ pub async fn run(args: CatchUpArgs) -> Result<Exit, CliError> {
         (_, checklist) = read(&client, province).await?;
     }
     if !print(&checklist, province, is_book_next, has_failed) {
+        let late = client.provinces_without_bills().await?;
+        if !late.is_empty() && checklist.programs.iter().any(|program| !program.has_repeated) {
+            show::line(tr!(
+                "programs hold releases, deaths and stops back for the bills of these provinces: {}",
+                late.join(", ")
+            ));
+        }
         return Err(CliError::new(Exit::Differs, tr!("province {province} has not caught up yet", province))
             .next(tr!("do what the open lines say, and run this command again")));
     }

@@ -255,6 +255,8 @@ async fn nobody_goes_on_with_an_only_voter_whose_disk_was_reverted() {
     let next = feed.next().await.expect("a page").next;
     let last_entry = feed.last_entry().to_owned();
     lost.node.shutdown().await;
+    // A whole disk keeps the inode by which a node tells a copy.
+    fs::rename(data.join("VERSION"), image.join("VERSION")).expect("moved");
     fs::remove_dir_all(&data).and_then(|()| fs::rename(&image, &data)).expect("reverted");
 
     let reverted = SingleNode::restart(settings).await;

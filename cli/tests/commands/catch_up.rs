@@ -24,7 +24,7 @@ async fn a_province_reports_only_when_its_book_agrees() {
     let index = new.cluster.done(hospital.settle(FATHER, HOSPITAL, yuan("10.00"))).await.index.to_string();
     let book = new.path("book.csv");
     let catch_up = async |frozen: &str, as_of: &str| {
-        std::fs::write(&book, format!("person,amount\n{DAUGHTER},{frozen}\n")).expect("written");
+        std::fs::write(&book, format!("person,amount,spent\n{DAUGHTER},{frozen},-190\n")).expect("written");
         new.run("32", &["catch-up", "--book", &book, "--as-of", as_of]).await
     };
     new.run("32", &["catch-up"]).await.failed(8, "has not caught up yet");
@@ -39,6 +39,10 @@ async fn a_province_reports_only_when_its_book_agrees() {
         catch_up("190", &index).await.done("province 32 has caught up");
     }
     new.run("certs", &["status"]).await.done("after the restore: 41;");
+
+    new.cluster.later(Duration::from_secs(1));
+    new.run("32", &[&REPORT[..], &["--withdrawn"]].concat()).await.done("done at");
+    assert!(new.run("32", &["catch-up"]).await.out.contains("[ ] book"));
     new.cluster.node.shutdown().await;
 }
 
@@ -54,5 +58,7 @@ async fn the_checklist_names_a_hospital_until_somebody_answers_for_the_bills() {
     assert!(open.code == 8 && open.out.contains(HOSPITAL), "{open:?}");
     new.run("bridge", &["catch-up", "--done", "bill"]).await.failed(2, "--done takes");
     new.run("bridge", &["catch-up", "--done", "bills"]).await.done("province 41 has caught up");
+    new.run("41", &["send", "report-caught-up", "--province", "41", "--withdrawn"]).await.done("done at");
+    new.run("bridge", &["catch-up"]).await.failed(8, "has not caught up yet");
     new.cluster.node.shutdown().await;
 }

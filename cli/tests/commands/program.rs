@@ -197,6 +197,7 @@ impl Secured {
 
     /// Saves the backup to which [`Secured::restore`] goes back.
     pub async fn save(&self) {
+        _ = std::fs::remove_file(self.path("last.backup"));
         self.run("certs", &["backup", "save", "--out", &self.path("last.backup")]).await.done("saved ");
     }
 

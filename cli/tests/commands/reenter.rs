@@ -474,6 +474,7 @@ async fn a_file_from_before_the_restore_is_refused_and_an_early_report_is_withdr
     let report = ["send", "report-caught-up", "--province", "41", "--caller", "national"];
     write_rows(&file, 0, &["A 200"], &today(&new));
     reenter(&new, &file, &[]).await.done("rows with aid: 1");
+    report_hospital(&new).await;
     new.gongji(report).await.done("done at");
     write_rows(&file, 0, &["B 50", "C 301"], &today(&new));
     reenter(&new, &file, &[]).await.failed(8, "report-caught-up --province 41 --withdrawn");

@@ -8,9 +8,9 @@ use node::offline::data_dir::Expected;
 use node::{Node, Settings};
 
 async fn rejoin(node: &Settings, address: &str) -> CommandOutput {
+    let address = format!("http://{}", address.trim_start_matches("http://"));
     let id = node.node.to_string();
-    gongji(["rejoin", "--insecure", "--node", &id, "--data-dir", text(&node.data_dir), "--addr", address])
-        .await
+    gongji(["rejoin", "--node", &id, "--data-dir", text(&node.data_dir), "--addr", &address]).await
 }
 
 async fn restart(node: &Settings) -> Node {

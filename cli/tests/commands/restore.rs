@@ -291,7 +291,7 @@ async fn a_recovery_gives_up_nothing_that_the_archived_log_has() {
     recover(&behind, &["--log", text(dir)]).await.failed(2, "has no file of cluster");
     recover(&behind, &["--log", text(&folder)]).await.failed(2, "try: gongji restore");
     let output = recover(&data, &["--log", text(&folder)]).await.done("recovered the ledger");
-    output.done("incarnation = 2\n").done(&format!("add-learner --addr {} ", new.listen_api));
+    output.done("incarnation = 2\n").done(&format!("cluster init --addr {} ", new.listen_api));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

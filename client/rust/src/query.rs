@@ -161,6 +161,18 @@ impl Client {
         Ok(ask!(self.get_restore(request) -> restore))
     }
 
+    /// The provinces whose lost bills are not back yet. A patient may have paid in any of them.
+    pub async fn provinces_without_bills(&self) -> Result<Vec<String>, Error> {
+        let mut provinces = Vec::new();
+        for province in self.restore().await?.value.unwrap_or_default().catching_up {
+            let checklist = self.restore_in(&province).await?.value.and_then(|restore| restore.checklist);
+            if checklist.is_some_and(|checklist| !checklist.has_bills) {
+                provinces.push(province);
+            }
+        }
+        Ok(provinces)
+    }
+
     /// The fingerprints of the pseudonymisation keys that are in use.
     pub async fn person_keys(&self) -> Result<Read<pb::PersonKeys>, Error> {
         let request = pb::GetPersonKeysRequest { consistency: self.consistency.into() };

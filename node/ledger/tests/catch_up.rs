@@ -183,3 +183,44 @@ fn an_institution_has_caught_up_while_its_sums_agree_for_every_lost_day() {
     let restore = self::restore(&mut stage);
     assert!(restore.awaits_sums(&stage.state, institution("hospital").expect("a code")));
 }
+
+/// Lets the log go on at the index of the present time, a minute later.
+fn restore_by_the_clock(stage: &mut Stage) -> LastRestore {
+    let kept = stage.index;
+    run(stage, &["wait 1m"]);
+    stage.index = stage.now.0 * MAX_ENTRIES_PER_MS;
+    let restore = LastRestore::new(&stage.state, stage.now, kept, stage.index);
+    run(stage, &["wait 1m"]);
+    restore
+}
+
+#[test]
+fn a_program_repeats_the_losses_since_its_last_report() {
+    let mut stage = Stage::new();
+    stage.sender = Some(ledger::Sender::named(Reference::new("national").expect("a name")));
+    run(&mut stage, &["world", "activate-rules level=10", "report-repeated program=away by=32"]);
+    let mut lost = Vec::new();
+    for commands in [&["report-repeated program=awake by=32", "wait 1h", "tick"][..], &["tick"], &[]] {
+        lost.push(stage.index + 5);
+        restore_by_the_clock(&mut stage);
+        run(&mut stage, commands);
+    }
+    lost.push(stage.index + 5);
+    let restore = restore_by_the_clock(&mut stage);
+
+    let losses = restore.losses(&stage.state);
+    let is_lost = |index: u64| losses.iter().any(|loss| loss.indexes.contains(&index));
+    assert!(lost.iter().all(|index| is_lost(*index)), "{lost:?} in {losses:?}");
+    assert!(
+        stage
+            .state
+            .submissions
+            .range(ledger::Position::first_of(0), ledger::Position::MAX)
+            .all(|(position, _)| !is_lost(position.index)),
+        "{losses:?}"
+    );
+    let jiangsu = restore.provinces_catching_up(&stage.state).into_iter().find(|code| code.code() == 32);
+    let programs = restore.checklist(&stage.state, jiangsu.expect("it is")).expect("a checklist").programs;
+    let settled = |name| programs.iter().find(|own| own.name.as_str() == name).map(|own| own.settled_losses);
+    assert_eq!([settled("away"), settled("awake")], [Some(0), Some(1)]);
+}

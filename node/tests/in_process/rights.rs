@@ -165,7 +165,8 @@ async fn admitted(channel: &Channel, transactions: Vec<pb::Transaction>) -> Vec<
         Err(status) => panic!("{status:?}"),
     };
     let is_admitted = |result: &pb::Result| {
-        let is_foreign = result.problem.starts_with("is not yours");
+        let is_foreign =
+            result.problem.starts_with("is not yours") || result.problem.contains("through the desk");
         assert!(is_foreign || result.outcome() == pb::Outcome::Refused, "{result:?}");
         !is_foreign
     };

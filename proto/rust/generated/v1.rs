@@ -12278,10 +12278,11 @@ pub struct Restore {
     /// also after its province has reported.
     #[prost(bool, tag = "6")]
     pub awaits_file: bool,
-    /// The first log index that was lost. 0 if the ledger was below rule level 10, at which no program repeats its work.
-    #[prost(uint64, tag = "7")]
-    pub lost_from_index: u64,
-    /// The first log index after the lost ones, at which the restored cluster has begun.
+    /// What it and the restores of the 45 days before it have lost, the oldest first. Empty for an institution, and if the ledger
+    /// was below rule level 10, at which no program repeats its work.
+    #[prost(message, repeated, tag = "7")]
+    pub losses: ::prost::alloc::vec::Vec<Loss>,
+    /// The log index at which the restored cluster has begun.
     #[prost(uint64, tag = "8")]
     pub resumed_index: u64,
     /// What the request's province must do to catch up. Absent below rule level 10.
@@ -12296,6 +12297,29 @@ impl ::prost::Name for Restore {
     }
     fn type_url() -> ::prost::alloc::string::String {
         "/gongji.v1.Restore".into()
+    }
+}
+/// A part of the log that a restore has lost.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Loss {
+    /// Its first index.
+    #[prost(uint64, tag = "1")]
+    pub from_index: u64,
+    /// The first index after it.
+    #[prost(uint64, tag = "2")]
+    pub resumed_index: u64,
+    /// A ledger time before which nothing of it was decided.
+    #[prost(message, optional, tag = "3")]
+    pub lost_after: ::core::option::Option<::prost_types::Timestamp>,
+}
+impl ::prost::Name for Loss {
+    const NAME: &'static str = "Loss";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.Loss".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.Loss".into()
     }
 }
 /// What a province must do to catch up after a restore.
@@ -12336,6 +12360,9 @@ pub struct ProgramReport {
     /// True once it has reported for the last restore.
     #[prost(bool, tag = "3")]
     pub has_repeated: bool,
+    /// The number of `losses` that lie before its last report. It repeats the work of the others.
+    #[prost(uint32, tag = "4")]
+    pub settled_losses: u32,
 }
 impl ::prost::Name for ProgramReport {
     const NAME: &'static str = "ProgramReport";

@@ -33,7 +33,7 @@ pub(super) async fn run(
         let members = voters.len() + learners.len();
         let mut error =
             CliError::new(Exit::Differs, tr!("{} of {} members are not in yet", missing.len(), members))
-                .next(tr!("start these nodes, and run the same command again"));
+                .next(tr!("start these nodes, after gongji rejoin if the cluster was restored, and run the same command again"));
         error.exit = first.exit;
         error.why.extend(
             missing.iter().map(|(node, error)| format!("{}: {}", node_label(*node), error.summary())),

@@ -11,18 +11,16 @@ mod reporter;
 use crate::cli_error::{CliError, Exit};
 use crate::person_key::KeyArgs;
 use crate::remote::scope::ScopeArgs;
-use client::v1::{ExportTable, Restore};
+use client::v1::ExportTable;
 use command::{Loader, Verdict};
 use export::Export;
 use folder::{Folder, Problem};
-use ledger::query::catch_up::MAX_WAIT_FOR_BILLS;
-use node::host::clock::time_of_day;
 use operator::connect::Nodes;
 use operator::show;
 use reporter::Reporter;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 const HELP: &str = "\
 Put each export into the folder, and then a marker with the same name and .ok at its end. The name begins with its kind:
@@ -101,8 +99,9 @@ fn passes_by_itself(error: &CliError) -> bool {
 async fn load_pending(folder: &Folder, loader: &Loader, reporter: &Reporter) -> Result<Exit, CliError> {
     let restore = reporter.restore().await?.value;
     if let Some(restore) = &restore {
-        folder.take_lost(restore)?;
-        if folder.lacks_lost(restore)? && awaits_bills(restore) {
+        let losses = reporter.open_losses(restore);
+        folder.take_lost(losses)?;
+        if folder.lacks_lost(losses)? && reporter.awaits_bills(restore).await? {
             show::line(tr!(
                 "a restore has lost exports. They and the later ones wait for the lost bills, for a day at most"
             ));
@@ -113,21 +112,13 @@ async fn load_pending(folder: &Folder, loader: &Loader, reporter: &Reporter) -> 
         folder.pending()?.into_iter().partition(|export| export.table == ExportTable::Book);
     let exit = load_each(&tables, folder, loader, reporter).await?;
     let has_repeated = match &restore {
-        Some(restore) => !folder.lacks_lost(restore)?,
+        Some(restore) => !folder.lacks_lost(reporter.open_losses(restore))?,
         None => !tables.is_empty(),
     };
     if has_repeated {
         reporter.report_repeated(restore.as_ref()).await?;
     }
     load_each(&books, folder, loader, reporter).await.map(|_| exit)
-}
-
-/// True while a death or a stop in a lost export could keep a lost bill from being paid again.
-fn awaits_bills(restore: &Restore) -> bool {
-    let restored_at = restore.restored_at.and_then(|time| SystemTime::try_from(time).ok());
-    let age = restored_at.and_then(|time| time_of_day().duration_since(time).ok());
-    age.is_some_and(|age| age < MAX_WAIT_FOR_BILLS)
-        && restore.checklist.as_ref().is_some_and(|list| !list.has_bills)
 }
 
 async fn load_each(
@@ -140,10 +131,9 @@ async fn load_each(
     for export in exports {
         let before = reporter.restore().await?.index;
         let verdict = loader.load(export, folder.share_lock()?).await?;
-        if let Verdict::Loaded { .. } = verdict {
-            // If the ledger is lost right now, the export may be, too.
-            export.note_indexes(before, reporter.restore().await.map_or(u64::MAX, |read| read.index))?;
-        }
+        // If the ledger is lost right now, the export may be, too.
+        let after = reporter.restore().await.map_or(u64::MAX, |read| read.index);
+        export.note_indexes(before, after, verdict == Verdict::Failed)?;
         let name = export.name.display();
         match verdict {
             Verdict::Failed => {}

@@ -123,3 +123,19 @@ async fn what_is_refused_now_is_listed_and_a_mistake_is_left_out() {
     assert_eq!(li.list("lost").await, [gift["id"].clone(), mistake["id"].clone()]);
     assert_eq!(ledger.unused().await, "3900.00");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_second_restore_hides_no_loss_from_a_desk_that_was_down() {
+    let ledger = Ledger::new().await;
+    let mut desk = ledger.desk_and_backup().await;
+    desk.browser("li").carry_out(ledger.raise("20.00")).await;
+    desk.kill();
+    let ledger = ledger.restore().await;
+    ledger.spend("1.00").await;
+    ledger.secured.save().await;
+
+    let ledger = ledger.restore().await;
+    desk.start().await;
+    ledger.wait_for_desk().await;
+    assert_eq!(ledger.unused().await, "419.00");
+}

@@ -174,5 +174,5 @@ async fn both_keys_of_a_renewed_authority_sign_in_and_revoke() {
     desk.browser("li").get("/desk/me").await.ok();
     desk.browser_with(Some(&renewed.issue("wang"))).get("/desk/me").await.ok();
     let revoked = desk.browser_with(Some(&renewed.issue("both")));
-    assert!(revoked.request("GET /desk/me", "", "").await.ok().is_none_or(|answer| answer.status == 403));
+    revoked.get("/desk/me").await.refused(401, "CERTIFICATE_REFUSED");
 }

@@ -330,11 +330,19 @@ async fn the_exports_that_a_restore_has_lost_are_loaded_again_after_the_bills() 
     job.run(&[]).await.done("persons-2.csv is loaded");
 
     let job = Job { secured: job.secured.restore().await, ..job };
+    let henan = job.secured.cluster.acting_as(client::Caller::province("41"));
+    let hospital =
+        henan.register_institution("H41010000001", client::InstitutionKind::Hospital, "410100", true);
+    job.secured.cluster.done(hospital).await;
+    job.secured.save().await;
+    let job = Job { secured: job.secured.restore().await, ..job };
     job.deliver("persons-3.csv", &persons(&[(3, "停保")]), "");
     job.run(&[]).await.done("wait for the lost bills");
     assert_eq!([job.status(1).await, job.status(3).await], [Some(Status::Normal), None]);
     let open = job.secured.run("32", &["catch-up", "--done", "bills"]).await;
     assert!(open.code == 8 && open.out.contains("[ ] daily-job"), "{open:?}");
+    job.run(&[]).await.done("wait for the lost bills");
+    job.secured.run("41", &["catch-up", "--done", "bills"]).await.done("has caught up");
 
     let again = job.run(&[]).await.done("persons-2.csv is loaded");
     assert!(!again.out.contains("persons-1.csv"), "{again:?}");

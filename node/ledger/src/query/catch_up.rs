@@ -31,11 +31,41 @@ pub const MAX_WAIT_FOR_BILLS: Duration = Duration::from_millis(DAY_MS);
 /// The most institutions that a checklist names.
 const MAX_LATE_INSTITUTIONS: usize = 100;
 
+/// The time before a restore in which the losses of earlier ones are found.
+const LOSSES_WITHIN_MS: u64 = 45 * DAY_MS;
+
+/// More entries in a row than ever lack a transaction, and fewer than a restore skips.
+const MIN_LOSS: u64 = 1_000;
+
+/// A part of the log that a restore has lost.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Loss {
+    /// Its log indexes.
+    pub indexes: Range<u64>,
+    /// Nothing of it was decided before this time.
+    pub after: Stamp,
+    /// The time of the first transaction after it. None for the last restore.
+    resumed_at: Option<Stamp>,
+}
+
+/// A line of a checklist.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Program {
+    /// Its province or area.
+    pub office: Caller,
+    /// Its name.
+    pub name: Reference,
+    /// True once it has reported for the last restore.
+    pub has_repeated: bool,
+    /// The number of [`LastRestore::losses`] that lie before its last report.
+    pub settled_losses: usize,
+}
+
 /// What a province must do to catch up.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Checklist {
-    /// Each program but the platform, with its office, and whether it has repeated its work.
-    pub programs: Vec<(Caller, Reference, bool)>,
+    /// Each program but the platform.
+    pub programs: Vec<Program>,
     /// The first institutions whose sums have not agreed. None is late once the platform has reported.
     pub late_institutions: Vec<Institution>,
     /// True if the province's book has not agreed with the ledger since the last report of a program.
@@ -45,7 +75,7 @@ pub struct Checklist {
 impl Checklist {
     /// True if the province may report that it has caught up.
     pub fn is_done(&self) -> bool {
-        self.programs.iter().all(|(.., has_repeated)| *has_repeated)
+        self.programs.iter().all(|program| program.has_repeated)
             && self.late_institutions.is_empty()
             && !self.awaits_book
     }
@@ -78,29 +108,63 @@ impl LastRestore {
         }
     }
 
-    /// The log indexes that were lost. None if no program is to repeat its work, because clerks did that below rule level 10.
-    pub fn lost_indexes(&self, state: &State) -> Option<Range<u64>> {
-        let activation = state.activation_of(level::CHECKLISTS)?;
-        (activation.index < self.begins).then_some(self.kept + 1..self.begins)
+    /// What this restore and recent ones before it have lost, the oldest first. Below rule level 10, clerks have repeated the work
+    /// themselves, so those losses are left out.
+    pub fn losses(&self, state: &State) -> Vec<Loss> {
+        let activation = state.activation_of(level::CHECKLISTS).filter(|start| start.index < self.begins);
+        let Some(activation) = activation else { return Vec::new() };
+        let mut losses = Vec::new();
+        let mut time = activation.at.max(Stamp(self.at.0.saturating_sub(LOSSES_WITHIN_MS)));
+        // A cluster that was running at a time has no index beyond the limit of that time. Its entries lead on to later times.
+        while let Some(limit) = time.0.checked_mul(MAX_ENTRIES_PER_MS).filter(|limit| *limit <= self.kept) {
+            let limit = Position::first_of(limit);
+            let Some(last) = state.submissions.numbers_before(limit).next_back() else { break };
+            let after = state.submissions[last].at;
+            if after > time {
+                time = after;
+                continue;
+            }
+            let Some((next, resumed)) = state.submissions.range(limit, Position::MAX).next() else { break };
+            let indexes = state.submissions.key(last).index + 1..next.index;
+            if next.index >= self.begins || resumed.at <= time {
+                break;
+            }
+            time = resumed.at;
+            if indexes.end - indexes.start >= MIN_LOSS {
+                losses.push(Loss { indexes, after, resumed_at: Some(time) });
+            }
+        }
+        // Nobody may have sent anything between two restores.
+        let last = state.submissions.numbers_before(Position::first_of(self.kept + 1)).next_back();
+        let last = last.map_or(self.kept, |last| state.submissions.key(last).index);
+        let first = if self.kept - last >= MIN_LOSS { last } else { self.kept } + 1;
+        losses.push(Loss { indexes: first..self.begins, after: self.lost_after, resumed_at: None });
+        losses
     }
 
     /// What a province must do. None below rule level 10.
     pub fn checklist(&self, state: &State, province: Province) -> Option<Checklist> {
         state.activation_of(level::CHECKLISTS)?;
+        let losses = self.losses(state);
+        let withdrawn_at = reports_of(state, province).withdrawn.map(|withdrawal| withdrawal.at);
         let mut programs = Vec::new();
         let mut has_bills = false;
-        let mut last_report = self.resumed_at(state);
-        for (&(office, program), report) in state.program_reports.iter() {
+        let mut last_report = self.resumed_at(state).max(withdrawn_at);
+        for (&(office, name), report) in state.program_reports.iter() {
             let is_own = office == Caller::Province(province)
                 || matches!(office, Caller::Agency(area) if area.province() == province);
             let has_repeated = report.restored_at == Some(self.at);
             if is_own && has_repeated {
                 last_report = last_report.max(Some(report.at));
             }
-            if is_own && program.as_str() != BILLS {
-                programs.push((office, program, has_repeated));
+            if is_own && name.as_str() != BILLS {
+                let is_settled =
+                    |loss: &&Loss| has_repeated || loss.resumed_at.is_some_and(|at| at <= report.at);
+                let settled_losses = losses.iter().filter(is_settled).count();
+                programs.push(Program { office, name, has_repeated, settled_losses });
+            } else if office == Caller::Province(province) {
+                has_bills = has_repeated && Some(report.at) > withdrawn_at;
             }
-            has_bills |= office == Caller::Province(province) && program.as_str() == BILLS && has_repeated;
         }
         let institutions = state.institutions_of(province, 0).take_while(|_| !has_bills);
         let open = institutions.filter(|number| state.institutions[*number].wallet_open);
@@ -114,6 +178,11 @@ impl LastRestore {
             late_institutions: late.take(MAX_LATE_INSTITUTIONS).collect(),
             awaits_book: super::book::is_outside(state, province) && !has_agreed,
         })
+    }
+
+    /// The log index at which the restored cluster has begun.
+    pub fn resumed_index(&self) -> u64 {
+        self.begins
     }
 
     /// The ledger time of the first transaction that anybody has sent to the restored cluster.

@@ -120,7 +120,8 @@ pub fn verbs_of_agencies() -> BTreeSet<String> {
     // Programs send these, and the next one replaces a wrong one.
     rows.flat_map(|cells| verbs(cells[0]))
         .filter(|verb| {
-            !["revise_bill", "report_export", "set_person_keys", "report_caught_up"].contains(&&**verb)
+            !["revise_bill", "report_export", "set_person_keys", "report_caught_up", "report_repeated"]
+                .contains(&&**verb)
         })
         .collect()
 }

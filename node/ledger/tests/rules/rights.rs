@@ -278,6 +278,7 @@ fn default_command(stage: &Stage, verb: &str) -> String {
         ("to", "jinan"),
         ("institution", "hospital"),
         ("month", "2026-03"),
+        ("day", "2026-03-01"),
     ];
     let mut command = kebab_case(verb);
     // Each error of the stage names the next field that is missing.

@@ -64,7 +64,10 @@ mod views;
 
 use ledger::decision::Events;
 use ledger::query::feed::EventContext;
-use ledger::{Answer, At, Caller, Outcome, Position, RequestId, Stamp, State, Transaction, apply, audit};
+use ledger::{
+    Answer, At, Caller, Outcome, Position, RequestId, Sender, Senders, Stamp, State, Transaction,
+    apply_with_senders, audit,
+};
 use names::{Result, WORLD, area, duration_ms, institution, parse_moment, person, position};
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -73,6 +76,8 @@ use std::fmt::Write;
 #[derive(Clone)]
 pub struct Stage {
     pub state: State,
+    /// The sender that is recorded for each decision.
+    pub sender: Option<Sender>,
     pub now: Stamp,
     pub index: u64,
     request_count: u64,
@@ -96,6 +101,7 @@ impl Stage {
     pub fn new() -> Stage {
         Stage {
             state: State::new(),
+            sender: None,
             now: parse_moment("2026-03-01", "08:00").expect("a date"),
             index: 0,
             request_count: 0,
@@ -205,7 +211,9 @@ impl Stage {
         let at = At { index: self.index, stamp: self.now };
         let (transactions, names): (Vec<_>, Vec<_>) =
             pending.into_iter().map(|pending| (pending.transaction, pending.name)).unzip();
-        let answers = apply(&mut self.state, at, &transactions);
+        let mut senders = Senders::default();
+        senders.push(transactions.len(), self.sender);
+        let answers = apply_with_senders(&mut self.state, at, &transactions, &senders);
         for ((answer, name), transaction) in answers.iter().zip(names).zip(&transactions) {
             if let Some(name) = name
                 && let Outcome::Done(events) = &answer.outcome

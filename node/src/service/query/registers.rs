@@ -3,8 +3,8 @@
 use super::pagination::{page_rows, read_token, truncate_page};
 use super::{Answered, QueryCall, invalid_field, not_found};
 use crate::service::authorization::Parties;
+use ledger::Caller;
 use ledger::query::catch_up;
-use ledger::{Caller, Reference};
 use proto::v1 as pb;
 use state::miss::overlap;
 
@@ -81,7 +81,7 @@ impl QueryCall<'_> {
         let province = province.transpose().map_err(invalid_field)?;
         own_provinces.extend(province.map(|province| province.code()));
         let restore = self.shared.restore.get(&reader).map(|restore| {
-            let lost = restore.lost_indexes(&reader).unwrap_or_default();
+            let losses = if own_institution.is_none() { restore.losses(&reader) } else { Vec::new() };
             let awaited = own_institution.filter(|code| restore.awaits_sums(&reader, *code));
             let mut provinces = restore.provinces_catching_up(&reader);
             let catching_up = provinces.iter().map(ToString::to_string).collect();
@@ -94,8 +94,8 @@ impl QueryCall<'_> {
                 lost_after: Some(wire::stamp_to_proto(restore.unfinished_loss(&reader, &provinces, awaited))),
                 awaits_file: awaited.is_some(),
                 catching_up,
-                lost_from_index: lost.start,
-                resumed_index: lost.end,
+                losses: losses.into_iter().map(loss_to_proto).collect(),
+                resumed_index: restore.resumed_index(),
                 checklist: province.and_then(|code| restore.checklist(&reader, code)).map(checklist_to_proto),
             }
         });
@@ -143,14 +143,24 @@ impl QueryCall<'_> {
     }
 }
 
+fn loss_to_proto(loss: catch_up::Loss) -> pb::Loss {
+    let lost_after = Some(wire::stamp_to_proto(loss.after));
+    pb::Loss { from_index: loss.indexes.start, resumed_index: loss.indexes.end, lost_after }
+}
+
 fn checklist_to_proto(checklist: catch_up::Checklist) -> pb::Checklist {
-    let program = |(office, program, has_repeated): (Caller, Reference, bool)| {
+    let program = |catch_up::Program { office, name, has_repeated, settled_losses }| {
         let office = match office {
             Caller::Agency(area) => area.to_string(),
             Caller::Province(province) => province.to_string(),
             _ => String::new(),
         };
-        pb::ProgramReport { office, program: program.as_str().to_owned(), has_repeated }
+        pb::ProgramReport {
+            office,
+            program: name.as_str().to_owned(),
+            has_repeated,
+            settled_losses: settled_losses as u32,
+        }
     };
     pb::Checklist {
         programs: checklist.programs.into_iter().map(program).collect(),

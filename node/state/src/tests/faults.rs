@@ -347,7 +347,9 @@ fn neither_a_stall_nor_a_panic_in_a_build_of_indexes_is_damage() {
         }
     });
     let state = open_without_keys(stall).expect("open");
-    assert!(has_stalled.load(Ordering::Relaxed) && !root.path().join("quarantine").exists());
+    assert!(
+        has_stalled.load(Ordering::Relaxed) && files_named(&root.path().join("quarantine"), "").is_empty()
+    );
     assert_eq!(state.applied().index(), 50);
     log.assert_replays_to_end(&state, "after the stall");
 }

@@ -1,7 +1,7 @@
 //! An export that the job has taken. It has a folder of its own, which is named by that time and by the file.
 
 use crate::cli_error::CliError;
-use client::v1::{ExportTable, Restore};
+use client::v1::{ExportTable, Loss};
 use files::with_suffix;
 use ledger::Stamp;
 use operator::show::format_stamp;
@@ -85,16 +85,30 @@ impl Export {
         self.folder.join("indexes")
     }
 
-    pub fn note_indexes(&self, before: u64, after: u64) -> Result<(), CliError> {
-        files::replace(&self.indexes(), &format!("{before} {after}\n"))
+    /// Notes a load. One that has failed may have changed the ledger, too.
+    pub fn note_indexes(&self, before: u64, after: u64, has_failed: bool) -> Result<(), CliError> {
+        // The work of a lost export is still lacking if its next load fails.
+        if has_failed && self.was_loaded() {
+            return Ok(());
+        }
+        files::replace(
+            &self.indexes(),
+            &format!("{before} {after} {}\n", if has_failed { "failed" } else { "loaded" }),
+        )
+    }
+
+    /// True if any load of it has succeeded.
+    pub fn was_loaded(&self) -> bool {
+        std::fs::read_to_string(self.indexes()).is_ok_and(|text| text.contains("loaded"))
     }
 
     /// True if a restore has lost log entries from the time of its load. A comparison of the book is never repeated.
-    pub fn is_lost(&self, restore: &Restore) -> bool {
+    pub fn is_lost(&self, losses: &[Loss]) -> bool {
         let text = std::fs::read_to_string(self.indexes()).unwrap_or_default();
         let indexes: Vec<u64> = text.split_whitespace().filter_map(|index| index.parse().ok()).collect();
+        let [before, after] = indexes[..] else { return false };
         self.table != ExportTable::Book
-            && matches!(indexes[..], [before, after] if before < restore.resumed_index && after >= restore.lost_from_index)
+            && losses.iter().any(|loss| before < loss.resumed_index && after >= loss.from_index)
     }
 
     /// True if a file in its folder is a list that its load has written for people.

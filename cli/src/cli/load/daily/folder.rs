@@ -3,7 +3,7 @@
 
 use super::export::{Export, MARKER_SUFFIX, MAX_NAME_BYTES, format_time, is_complete, modified, table_of};
 use crate::cli_error::CliError;
-use client::v1::{ExportTable, Restore};
+use client::v1::{ExportTable, Loss};
 use files::{io_error, with_suffix};
 use node::host::clock::time_of_day;
 use std::ffi::{OsStr, OsString};
@@ -183,9 +183,11 @@ impl Folder {
         }
     }
 
-    /// Moves the loaded exports that a restore has lost back to `pending`.
-    pub fn take_lost(&self, restore: &Restore) -> Result<(), CliError> {
-        for export in self.exports(LOADED)?.iter().filter(|export| export.is_lost(restore)) {
+    /// Moves the exports that a restore has lost back to `pending`.
+    pub fn take_lost(&self, losses: &[Loss]) -> Result<(), CliError> {
+        let failed = self.failed()?.into_iter().filter(|export| !export.was_loaded());
+        for export in self.exports(LOADED)?.into_iter().chain(failed).filter(|export| export.is_lost(losses))
+        {
             rename(
                 &export.folder,
                 &self.path.join(PENDING).join(export.folder.file_name().unwrap_or_default()),
@@ -195,8 +197,8 @@ impl Folder {
     }
 
     /// True while an export that a restore has lost is neither loaded again nor made up for.
-    pub fn lacks_lost(&self, restore: &Restore) -> Result<bool, CliError> {
-        Ok(self.exports(PENDING)?.iter().chain(&self.failed()?).any(|export| export.is_lost(restore)))
+    pub fn lacks_lost(&self, losses: &[Loss]) -> Result<bool, CliError> {
+        Ok(self.exports(PENDING)?.iter().chain(&self.failed()?).any(|export| export.is_lost(losses)))
     }
 
     /// The exports that wait for their load, oldest first. Those of the book come last.

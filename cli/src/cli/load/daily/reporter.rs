@@ -3,12 +3,14 @@
 use crate::cli_error::{CliError, Exit};
 use crate::person_key::{self, KeyArgs};
 use client::trust::Purpose;
-use client::v1::{ExportTable, ReportExport, ReportRepeated, Restore};
+use client::v1::{ExportTable, Loss, ProgramReport, ReportExport, ReportRepeated, Restore};
 use client::{Client, Outcome, Read, Verb};
 use ledger::level;
+use ledger::query::catch_up::MAX_WAIT_FOR_BILLS;
 use load::Scope;
 use node::host::clock::time_of_day;
 use operator::connect::{Nodes, RESPONSE_TIMEOUT, connect};
+use std::time::SystemTime;
 
 /// The job's name on its province's checklist.
 const PROGRAM: &str = "daily-job";
@@ -42,12 +44,29 @@ impl Reporter {
         Ok(self.client.restore_in(self.scope.province()).await?)
     }
 
+    fn own_line<'a>(&self, restore: &'a Restore) -> Option<&'a ProgramReport> {
+        let mut programs = restore.checklist.iter().flat_map(|list| &list.programs);
+        programs.find(|own| own.office == self.scope.code && own.program == PROGRAM)
+    }
+
+    /// The last loss, and the earlier ones since the job's last report.
+    pub fn open_losses<'a>(&self, restore: &'a Restore) -> &'a [Loss] {
+        let settled = self.own_line(restore).map_or(0, |own| own.settled_losses as usize);
+        &restore.losses[settled.min(restore.losses.len().saturating_sub(1))..]
+    }
+
+    /// True while a death or a stop in a lost export could keep a lost bill from being paid again.
+    pub async fn awaits_bills(&self, restore: &Restore) -> Result<bool, CliError> {
+        let restored_at = restore.restored_at.and_then(|time| SystemTime::try_from(time).ok());
+        let age = restored_at.and_then(|time| time_of_day().duration_since(time).ok());
+        Ok(age.unwrap_or_default() < MAX_WAIT_FOR_BILLS
+            && !self.client.provinces_without_bills().await?.is_empty())
+    }
+
     /// Says that nothing is left to load again, unless the ledger knows that. From the first time on, the province waits for
     /// the job after a restore.
     pub async fn report_repeated(&self, restore: Option<&Restore>) -> Result<(), CliError> {
-        let mut programs =
-            restore.iter().flat_map(|restore| &restore.checklist).flat_map(|list| &list.programs);
-        if programs.any(|own| own.office == self.scope.code && own.program == PROGRAM && own.has_repeated) {
+        if restore.and_then(|restore| self.own_line(restore)).is_some_and(|own| own.has_repeated) {
             return Ok(());
         }
         self.send(ReportRepeated {
