@@ -131,7 +131,7 @@ operate() {
   cp ca/ca.crt national
   gongji scheme start --province 32 --person-key person.key --certs national --addr 10.0.11.1:7701
   useradd --groups gongji-load exporter
-  sudo -u exporter sh -c 'cd /var/lib/gongji-load; umask 027; printf "institution,area\nH32050000001,320500\n" >institutions.csv; touch institutions.csv.ok'
+  sudo -u exporter sh -c 'cd /var/lib/gongji-load; umask 027; printf "institution,area,status\nH32050000001,320500,normal\n" >institutions.csv; touch institutions.csv.ok'
   # A run of the timer may have begun before the marker.
   systemctl start gongji-load && systemctl start gongji-load
   ls /var/lib/gongji-load/loaded/*/institutions.csv

@@ -10,7 +10,7 @@
 //! * `catalogue` describes the verbs of the shared form, and `gifts` finds the gifts that need a second person, in the
 //!   `history` of their parties.
 //! * `store` keeps items on disk, and `delivery` sends each one to the ledger until its outcome is known.
-//! * `repetition` sends the items again that a restore of the ledger has undone, and `loss` finds them.
+//! * `workflow::repetition` sends the items again that a restore of the ledger has undone, and `loss` finds them.
 //! * `statement` and `export` write files, which `download` sends.
 //! * `monitor` has the metrics and the health checks.
 //!
@@ -39,7 +39,6 @@ mod loss;
 mod manual;
 mod monitor;
 mod particulars;
-mod repetition;
 mod restored;
 mod results;
 mod routes;

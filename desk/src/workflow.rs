@@ -1,11 +1,12 @@
 //! Takes items from their draft to their end. Every action may be repeated, and then only returns the item.
 
+mod repetition;
+
 use crate::cards::Cards;
 use crate::delivery::Delivery;
 use crate::draft::{self, Typed};
 use crate::error::{Error, Result};
 use crate::item::{Action, Check, Concern, Item, ItemId, Outdated, State, search_key};
-use crate::repetition::Repetition;
 use crate::settings::Settings;
 use crate::staff::{Clerk, Role, staff_name};
 use crate::store::{Search, Store, Updated};
@@ -15,6 +16,7 @@ use axum::http::StatusCode;
 use client::{Client, Yuan};
 use i18n::tr;
 use parking_lot::Mutex;
+use repetition::Repetition;
 use runtime::monitor::{Counters, counters};
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;

@@ -39,7 +39,7 @@ pay 4
 check_books
 
 step "the daily job loads an export, and the bridge compares the book"
-on 32.2 sh -c 'cd /var/lib/gongji-load; printf "institution,area\nH32050000002,320500\n" >institutions.csv; touch institutions.csv.ok'
+on 32.2 sh -c 'cd /var/lib/gongji-load; printf "institution,area,status\nH32050000002,320500,normal\n" >institutions.csv; touch institutions.csv.ok'
 on 32.2 systemctl is-active gongji-load.timer
 on 32.2 systemctl is-active gongji-bridge-compare.timer
 # A run of the timer may have begun before the marker.

@@ -221,6 +221,7 @@ fn a_cluster_is_formed_and_restored_from_the_chinese_pages() {
         let checklist = String::from_utf8_lossy(&open.stdout);
         assert!(open.status.code() == Some(8) && checklist.contains("[ ] bills"), "{open:?}");
         // A machine that is lost for good gets a node with a new id.
+        fs::remove_dir_all(site.root(65)).expect("the machine is lost");
         site.give_new_id(65);
         let bill =
             paying[1].lines().find(|line| line.starts_with("gongji send revise-bill")).expect("the payment");

@@ -252,7 +252,10 @@ async fn nobody_goes_on_with_an_only_voter_whose_disk_was_reverted() {
     let seen = lost.done(lost.national().register_area("320100")).await.index;
     lost.gongji(run).await.done("");
     let mut feed = lost.client.feed(Some(seen));
-    let next = feed.next().await.expect("a page").next;
+    let mut next = seen;
+    while next == seen {
+        next = feed.next().await.expect("a page").next;
+    }
     let last_entry = feed.last_entry().to_owned();
     lost.node.shutdown().await;
     // A whole disk keeps the inode by which a node tells a copy.

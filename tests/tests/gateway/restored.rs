@@ -51,7 +51,7 @@ impl Hospital {
 
     async fn catch_up(&self) {
         self.report(Caller::institution(HOSPITAL)).await;
-        self.report(Caller::province("41")).await;
+        self.report(Caller::National).await;
     }
 
     /// Sends a message that the gateway must refuse because of the restore.

@@ -2,10 +2,12 @@
 
 use super::browser::{Browser, path_of};
 use super::ledger::Ledger;
-use crate::family::{DAUGHTER, FATHER, yuan};
+use crate::family::{DAUGHTER, SUZHOU, yuan};
 use crate::program::wait_until;
-use client::{Caller, Side};
+use client::{Caller, Insurance, Side};
 use serde_json::{Value, json};
+
+const SON: &str = "6f9619ff-8b86-4011-b42d-00c04fc96401";
 
 impl Ledger {
     async fn restore(self) -> Ledger {
@@ -50,11 +52,15 @@ async fn lost_items_are_sent_again_once_and_in_their_order() {
     let ledger = Ledger::new().await;
     let mut desk = ledger.desk_and_backup().await;
     let li = desk.browser("li");
+    let cluster = &ledger.secured.cluster;
+    let suzhou = cluster.acting_as(Caller::agency(SUZHOU));
+    cluster.done(suzhou.enrol_person(SON, Insurance::Resident, SUZHOU)).await;
+    cluster.done(suzhou.activate_wallet(SON)).await;
     li.carry_out(ledger.raise("10.00")).await;
     ledger.secured.save().await;
     li.carry_out(ledger.raise("20.00")).await;
     li.carry_out(ledger.release()).await;
-    let proposal = json!({"donor": DAUGHTER, "beneficiary": FATHER, "kinship": "KINSHIP_PARENT"});
+    let proposal = json!({"donor": DAUGHTER, "beneficiary": SON, "kinship": "KINSHIP_CHILD"});
     let bound = li.carry_out(json!({"propose_relation": proposal})).await;
     let lost = bound["steps"][0]["result"]["events"][0]["relation_proposed"]["relation"].clone();
     li.carry_out(json!({"accept_relation": {"relation": lost}})).await;

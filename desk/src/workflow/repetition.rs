@@ -4,13 +4,13 @@
 //! again once, whenever the desk is killed. The items of a person keep their order. One that would end otherwise than the first
 //! time waits until all provinces have their bills back, for a day at most.
 
+use super::Workflow;
 use crate::error::{Error, Result};
 use crate::item::{Item, ItemId, State};
 use crate::loss::{self, Funding, Loss, Prospect};
 use crate::results;
 use crate::staff::staff_name;
 use crate::store::Search;
-use crate::workflow::Workflow;
 use client::trust::Office;
 use client::{Caller, Client};
 use ledger::query::catch_up::MAX_WAIT_FOR_BILLS;
