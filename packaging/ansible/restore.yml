@@ -49,16 +49,10 @@
       changed_when: false
       failed_when: "'FITNESS_FIT' not in status.stdout"
 
-    - name: Ask whether a restore has made it
-      ansible.builtin.command: "{{ as_operator }} query restore --output json --addr {{ founder }}"
-      delegate_to: "{{ operator_host }}"
-      register: answer
-      changed_when: false
-      failed_when: false
-
+    # A ledger has the id of its first cluster.
     - name: Refuse a cluster that no restore has made
       ansible.builtin.assert:
-        that: "'resumed_index' in answer.stdout"
+        that: (status.stdout | from_json).cluster != (status.stdout | from_json).ledger
         fail_msg: >-
           No restore has made the cluster at {{ founder }}. The national operator has all nodes stopped, moves the data directory
           of her first node aside, and runs this playbook.

@@ -123,7 +123,7 @@ pub(super) fn read_log(
     long_answer::open(&shared.limits.answers, origin, Kind::Backup, async move |sender| {
         // The caller learns from `until` that this node has not got that far.
         if from <= until + 1 {
-            reader.check_last_entry(last_entry).await?;
+            reader.check_last_entry(last_entry, from).await?;
         }
         sender.send(first).await?;
         let mut next = from.max(1);

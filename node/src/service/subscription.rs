@@ -66,11 +66,13 @@ impl JournalReader {
     }
 
     /// Refuses a reader whose last entry is not in this log, although its index is. Waits until this node has applied that index.
-    pub(super) async fn check_last_entry(&self, mark: String) -> Result<(), Status> {
+    pub(super) async fn check_last_entry(&self, mark: String, from: u64) -> Result<(), Status> {
         if mark.is_empty() {
             return Ok(());
         }
         let index = mark.split_once('-').and_then(|(index, _)| index.parse::<u64>().ok());
+        // The caller limits the wait for the entries before `from`, and for no others.
+        let index = index.filter(|index| *index < from || *index <= *self.shared.applied.borrow());
         let index =
             index.ok_or_else(|| status::bad_field("last_entry", "must be a value that a node has sent"))?;
         let mut applied = self.shared.applied.clone();
@@ -118,7 +120,7 @@ pub(super) fn open<T: StreamEncoder>(
     let reader = JournalReader::new(shared, origin);
     long_answer::open(&shared.limits.answers, origin, Kind::Subscription, async move |subscriber| {
         let stream = async {
-            reader.check_last_entry(last_entry).await?;
+            reader.check_last_entry(last_entry, from).await?;
             stream_entries(&reader, Arc::new(encoder), from, subscriber).await
         };
         tokio::select! {
