@@ -122,6 +122,14 @@ pub fn open_kv_store(
     }
 }
 
+/// Syncs each file below a folder, and reads its first byte past the page cache. It hangs while the disk does.
+pub fn probe_files(folder: &Path) -> io::Result<()> {
+    crate::read::files_below(folder).try_for_each(|path| {
+        crate::read::read_from_disk(&path, 0)?;
+        sync_data(&File::open(&path)?, &path)
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -174,11 +174,6 @@ impl Fault {
         !shows_damage && !crate::is_unreadable(source)
     }
 
-    /// True for a panic that was caught. It may be a bug, or a library's answer to a disk that fails.
-    pub fn is_panic(&self) -> bool {
-        matches!(self, Fault::Io { source, .. } if source.get_ref().is_some_and(|inner| inner.is::<crate::TaskError>()))
-    }
-
     /// True for damage that has been marked on disk, so that the next start repairs it.
     pub fn is_repaired_by_restart(&self) -> bool {
         matches!(self, Fault::Corrupt { hint, .. } if hint.starts_with("start the node again"))

@@ -22,11 +22,11 @@ mod thread;
 
 pub use disk::{
     KvChange, KvStore, KvVisitor, SyncCallback, discard_if_unreadable, file_id, is_same_file, open_kv_store,
-    sync_all, sync_data, sync_log,
+    probe_files, sync_all, sync_data, sync_log,
 };
 pub use read::{
-    FileReader, SECTOR_BYTES, has_unreadable_file, is_disk_error, is_unreadable, probe_files, read,
-    read_exact_at, read_file,
+    FileReader, SECTOR_BYTES, has_unreadable_file, is_disk_error, is_unreadable, read, read_exact_at,
+    read_file,
 };
 pub use stall::{DiskLock, may_hang, wait_for_free_threads};
 pub use task::{Task, TaskError, blocking, spawn};

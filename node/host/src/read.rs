@@ -96,14 +96,6 @@ pub fn has_unreadable_file(folder: &Path) -> bool {
     })
 }
 
-/// Syncs each file below a folder, and reads its first byte past the page cache. It hangs while the disk does.
-pub fn probe_files(folder: &Path) -> io::Result<()> {
-    files_below(folder).try_for_each(|path| {
-        read_from_disk(&path, 0)?;
-        crate::sync_data(&File::open(&path)?, &path)
-    })
-}
-
 fn check_simulated(path: &Path, bytes: Range<u64>) -> io::Result<()> {
     current().map_or(Ok(()), |machine| machine.read(path, bytes))
 }
@@ -141,7 +133,7 @@ fn sample_offsets(path: &Path) -> io::Result<Vec<u64>> {
 }
 
 /// Reads a byte past the page cache, which would answer for a disk that is gone.
-fn read_from_disk(path: &Path, offset: u64) -> io::Result<()> {
+pub(crate) fn read_from_disk(path: &Path, offset: u64) -> io::Result<()> {
     if is_simulated() {
         return check_simulated(path, offset..offset + 1);
     }
@@ -153,7 +145,7 @@ fn read_from_disk(path: &Path, offset: u64) -> io::Result<()> {
 }
 
 /// The files below a folder that are not empty, in the order of their paths.
-fn files_below(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
+pub(crate) fn files_below(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
     let entries = walkdir::WalkDir::new(folder).sort_by_file_name().into_iter().flatten();
     entries
         .filter(|entry| entry.metadata().is_ok_and(|metadata| metadata.is_file() && metadata.len() > 0))

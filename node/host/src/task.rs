@@ -126,3 +126,10 @@ pub async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'stat
     }
     tokio::task::spawn_blocking(work).await.map_err(TaskError::from)
 }
+
+impl Fault {
+    /// True for a panic that was caught. It may be a bug, or a library's answer to a disk that fails.
+    pub fn is_panic(&self) -> bool {
+        matches!(self, Fault::Io { source, .. } if source.get_ref().is_some_and(|inner| inner.is::<TaskError>()))
+    }
+}
