@@ -439,7 +439,8 @@ def check_restore_and_seals(java: list[str], last: int) -> None:
     verbs += run(GONGJI, "submit", "--example", "all")
     outcomes = run(*java, "Verbs", text=verbs, GONGJI_CERTS="office").splitlines()
     assert len(outcomes) == len(verbs.splitlines()) > 50
-    undecided = [outcome for outcome in outcomes if outcome.split()[0] not in ("DONE", "REFUSED")]
+    # A node checks the seal before it finds a report too early.
+    undecided = [outcome for outcome in outcomes if not re.match("DONE|REFUSED|.* is too early", outcome)]
     assert not undecided, f"Seals.java must fill in the same defaults as proto/rust/src/defaults.rs: {undecided}"
     print(f"the feed is told of a restore, and {len(outcomes)} examples of all verbs are sealed", flush=True)
 

@@ -135,6 +135,7 @@ def check_platform(servers: contextlib.ExitStack) -> None:
         new = start(NODES[1], "--new")
     scenes = Program("java", *QUICK, "-cp", path, "PlatformScenes", new.clients, *urls)
     names = list(iter(scenes.line, "save"))
+    Path("backup").mkdir()
     gongji("backup", "save", "--out", "backup")
     scenes.tell("saved")
     assert scenes.line() == "restore"

@@ -50,6 +50,7 @@ public class PlatformScenes {
         try (Client client = client(Scenes.NODES, Scenes.NODES, Scenes.NODES)) {
             ledger = client;
             PlatformScenes scenes = null;
+            PlatformScenes onPostgres = null;
             for (String database : Arrays.copyOfRange(arguments, 1, arguments.length)) {
                 scenes = new PlatformScenes(database.split("=")[0], database.split("=", 2)[1]);
                 scenes.upgradesTheTablesOfTheLastVersion();
@@ -61,11 +62,12 @@ public class PlatformScenes {
                 scenes.theTimerWaitsForASlowTransaction();
                 scenes.numbersAreComparedExactly();
                 scenes.unfitConnectionsAreRefused();
+                if (scenes.name.equals("postgresql")) onPostgres = scenes;
                 System.out.println(scenes.name);
             }
             scenes.paysWhileTheOwnNodeIsUnfit(arguments[0]);
             scenes.anotherKeyGivesAWarningAndAnAlert();
-            new PlatformScenes(arguments[1].split("=")[0], arguments[1].split("=", 2)[1]).reportsWhenTheLostBillsAreBack();
+            onPostgres.reportsWhenTheLostBillsAreBack();
         }
     }
 
