@@ -51,7 +51,7 @@ function settings(office, listen) {
 export async function startDesk(office) {
   const config = path(`desk-${office}.toml`);
   writeFileSync(config, settings(office, desks[office]?.address || '127.0.0.1:0'));
-  const { child, ready } = await serve(`desk-${office}`, gongjiLine('desk', '--config', config, '--addr', node.api,
+  const { child, ready } = await serve(`desk-${office}`, gongjiLine('desk', '--new', '--config', config, '--addr', node.api,
     '--certs', path(`desk/${office}`), '--console-files', 'web'));
   desks[office] = { ...desks[office], child, address: (/desk=(\S+)/.exec(ready) || [])[1] };
 }
