@@ -9,6 +9,7 @@ import gongji.v1.ForecastRequest;
 import gongji.v1.ForecastResponse;
 import gongji.v1.GetBillRequest;
 import gongji.v1.GetRestoreRequest;
+import gongji.v1.GetRestoreResponse;
 import gongji.v1.ReconcileRequest;
 import gongji.v1.ReconcileRow;
 import gongji.v1.ReplyHeader;
@@ -71,14 +72,19 @@ final class BillCalls {
         return answer.getEvent(BillRevised.class).orElseThrow(() -> PlatformException.of(answer));
     }
 
-    /** Asks the own node first, so that all calls return to it once it answers. No patient waits, so there is time for two silent nodes. */
     ReplyHeader header() {
-        return call(() -> until(deadline() + BUDGET.toNanos()).fromFirstNode().getRestore(GetRestoreRequest.getDefaultInstance()).getHeader());
+        return restore("").getHeader();
+    }
+
+    /** Asks the own node first, so that all calls return to it once it answers. No patient waits, so there is time for two silent nodes. */
+    private GetRestoreResponse restore(String province) {
+        GetRestoreRequest request = GetRestoreRequest.newBuilder().setProvince(province).build();
+        return call(() -> until(deadline() + BUDGET.toNanos()).fromFirstNode().getRestore(request));
     }
 
     /** Says that the bills were sent again after the restore of that second, if the province's checklist waits for that. */
     void reportRepeated(String province, long restoredAt) {
-        Restore restore = call(() -> until(deadline()).getRestore(GetRestoreRequest.newBuilder().setProvince(province).build()).getRestore());
+        Restore restore = restore(province).getRestore();
         if (restore.getRestoredAt().getSeconds() * 1000 != restoredAt || !restore.hasChecklist() || restore.getChecklist().getHasBills()) return;
         Answer answer = call(() -> {
             LedgerClient office = until(deadline()).actingAs(Callers.province(province));
