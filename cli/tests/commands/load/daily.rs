@@ -349,5 +349,10 @@ async fn the_exports_that_a_restore_has_lost_are_loaded_again_after_the_bills() 
     assert_eq!([job.status(1).await, job.status(3).await], [Some(Status::Stopped); 2]);
     assert_eq!(job.run(&[]).await.done("").out, "");
     job.secured.run("32", &["catch-up"]).await.done("has caught up");
+
+    let note = job.find("loaded", "persons-3.csv")[0].with_file_name("indexes");
+    fs::write(note, "").expect("damaged");
+    job.run(&[]).await.done("persons-3.csv is loaded");
+    assert_eq!(job.run(&[]).await.done("").out, "");
     job.secured.cluster.node.shutdown().await;
 }

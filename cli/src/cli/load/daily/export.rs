@@ -106,7 +106,12 @@ impl Export {
     pub fn is_lost(&self, losses: &[Loss]) -> bool {
         let text = std::fs::read_to_string(self.indexes()).unwrap_or_default();
         let indexes: Vec<u64> = text.split_whitespace().filter_map(|index| index.parse().ok()).collect();
-        let [before, after] = indexes[..] else { return false };
+        let (before, after) = match indexes[..] {
+            [before, after] => (before, after),
+            // A note that cannot be read leaves the time open, and a second load is harmless.
+            _ if self.indexes().exists() => (0, u64::MAX),
+            _ => return false,
+        };
         self.table != ExportTable::Book
             && losses.iter().any(|loss| before < loss.resumed_index && after >= loss.from_index)
     }
