@@ -15,7 +15,7 @@ use operator::connect::{Nodes, connect};
 use operator::show::{self, Output};
 use serde_json::json;
 use spreadsheet::yuan;
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -59,14 +59,14 @@ pub async fn run(args: ReenterArgs) -> Result<Exit, CliError> {
     let restore = last_restore(&client).await.map_err(explain)?;
     let has_reported =
         can_report && restore.as_ref().is_some_and(|restore| !restore.catching_up.contains(&province));
-    let mut awaited = BTreeSet::new();
+    let mut awaited = BTreeMap::new();
     let mut was_withdrawn = false;
     for (institution, exported_at) in institutions.iter().filter(|_| restore.is_some()) {
         let Some(restore) = client.restore_for(institution).await?.value else { continue };
         check_age(&restore, *exported_at)?;
         was_withdrawn |= restore.withdrawn_at.is_some();
         if restore.awaits_file {
-            awaited.insert(institution.as_str());
+            awaited.insert(institution.as_str(), restore.lost_bills);
         }
     }
     if !args.dry_run {

@@ -445,6 +445,21 @@ async fn nothing_is_entered_from_a_file_that_a_kept_bill_contradicts() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn one_file_voids_all_listed_bills_and_no_other() {
+    let (dir, old) = start_single_node().await;
+    let (new, _, _) = restored(dir.path(), old).await;
+    let file = dir.path().join("tills.csv");
+    write_rows(&file, 0, &["A 200", "B 900", "C 901"], &today(&new));
+    let listed = reenter(&new, &file, &["-o", "json"]).await.json(8);
+    assert_eq!(listed["differences"].as_array().map(Vec::len), Some(2), "{listed}");
+    write_rows(&file, 0, &["A 200 valid=0", "B 900 valid=0", "C 901 valid=0"], &today(&new));
+    reenter(&new, &file, &[]).await.failed(8, "every row has vali_flag 0");
+    write_rows(&file, 0, &["B 900 valid=0", "C 901 valid=0"], &today(&new));
+    reenter(&new, &file, &[]).await.done("bills that differ: 0");
+    new.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_lost_bill_that_was_entered_without_its_leading_zeros_is_found_under_its_number() {
     let (dir, old) = start_single_node().await;
     let (new, _, relation) = restored(dir.path(), old).await;

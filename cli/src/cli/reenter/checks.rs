@@ -4,10 +4,10 @@ use crate::cli_error::{CliError, Exit};
 use client::v1::Restore;
 use client::{Client, KeyStatus};
 use gateway::reentry::{Doubt, Report, TillRow};
-use gateway::{PersonKey, check};
+use gateway::{PersonKey, check, ids};
 use ledger::Stamp;
 use operator::show::format_stamp;
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 pub(super) fn never_restored() -> CliError {
     CliError::new(Exit::Differs, tr!("this ledger was never restored; nothing was entered"))
@@ -15,11 +15,15 @@ pub(super) fn never_restored() -> CliError {
         .next(tr!("give --addr the address of a node of the restored cluster"))
 }
 
-/// Few rows are ever reversed, so a file with nothing else from a hospital that is `awaited` has its flags the wrong way round. A void row
-/// cannot be taken back.
-pub(super) fn check_flags(awaited: &BTreeSet<&str>, rows: &[TillRow]) -> Result<(), CliError> {
-    let [first, _, ..] = rows else { return Ok(()) };
-    if rows.iter().any(|row| !row.is_void) || !awaited.contains(first.institution.as_str()) {
+/// Refuses a file whose flags seem to be inverted, because a void row cannot be taken back. Few rows are ever reversed.
+///
+/// `awaited` has the hospitals that are catching up, each with its listed bills. To void those is a step of the manual.
+pub(super) fn check_flags(awaited: &BTreeMap<&str, Vec<String>>, rows: &[TillRow]) -> Result<(), CliError> {
+    let is_unexpected = |row: &TillRow| {
+        let bill = ids::bill(row.cancels.as_ref().unwrap_or(&row.setl_id));
+        awaited.get(row.institution.as_str()).is_some_and(|listed| !listed.contains(&bill))
+    };
+    if rows.len() < 2 || rows.iter().any(|row| !row.is_void) || !rows.iter().any(is_unexpected) {
         return Ok(());
     }
     Err(CliError::new(Exit::Differs, tr!("every row has vali_flag 0; nothing was entered"))
