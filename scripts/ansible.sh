@@ -11,7 +11,7 @@ export LC_ALL=C.UTF-8
 
 folder=$(mktemp -d)
 trap 'rm -r "$folder"' EXIT
-cp -R packaging/ansible/. "$folder"
+cp -R scripts/ansible/. "$folder"
 cd "$folder"
 ansible-lint --offline --strict --profile production --nocolor .
 

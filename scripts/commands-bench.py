@@ -193,7 +193,7 @@ WHOLE_LEDGER = [
 
 def check_rows() -> None:
     methods = re.findall(r"rpc (\w+)\(", (ROOT / "proto/gongji/v1/query.proto").read_text())
-    commands = re.findall(r"^gongji (query \w+)", (ROOT / "cli/src/cli/examples.txt").read_text(), re.MULTILINE)
+    commands = re.findall(r"^gongji (query \w+)", (ROOT / "node/cli/src/cli/examples.txt").read_text(), re.MULTILINE)
     timed = {row[0] for row in QUERIES} | {" ".join(command.split()[:2]) for _, command in READING}
     if missing := {*methods, *commands} - timed:
         raise SystemExit(f"these queries have no row: {', '.join(sorted(missing))}")

@@ -15,13 +15,13 @@ has_first || { git fetch --quiet --unshallow && has_first; } ||
 python=() node=() shell=()
 while IFS= read -r -d '' file; do
   # Git takes a page that has moved and changed much for a new one.
-  ! git cat-file -e "$first:${file/#web/node/console}" 2>/dev/null || continue
+  ! git cat-file -e "$first:${file/#client\/web/node/console}" 2>/dev/null || continue
   case $file:$(head -n 1 "$file" | tr -d '\0') in
     *.py:* | *:'#!'*python*) python+=("$file") ;;
     *.js:* | *.mjs:* | *:'#!'*node*) node+=("$file") ;;
     *.sh:* | *:'#!'*sh | *:'#!'*'sh -'*) shell+=("$file") ;;
   esac
-done < <(git diff -z --name-only --find-renames --diff-filter=A "$first"
+done < <(git diff -z --name-only --find-renames -l0 --diff-filter=A "$first"
   git ls-files -z --others --exclude-standard)
 
 { [ -x "$tools/bin/pip" ] || python3 -m venv "$tools"; } &&
@@ -42,7 +42,9 @@ done
 [ ${#shell[@]} -eq 0 ] || "$tools/bin/shellcheck" "${shell[@]}" || failed=1
 if [ ${#node[@]} -gt 0 ]; then
   formatted=()
-  for file in "${node[@]}"; do git cat-file -e "$unformatted:$file" 2>/dev/null || formatted+=("$file"); done
+  for file in "${node[@]}"; do
+    git cat-file -e "$unformatted:$file" 2>/dev/null || git cat-file -e "$unformatted:${file#*/}" 2>/dev/null || formatted+=("$file")
+  done
   "$tools/node_modules/.bin/prettier" $format --log-level warn --print-width 120 --single-quote --arrow-parens avoid "${formatted[@]}" || failed=1
   cp scripts/lint/eslint.config.mjs "$tools"
   "$tools/node_modules/.bin/eslint" --config "$tools/eslint.config.mjs" "${fix[@]}" "${node[@]}" || failed=1

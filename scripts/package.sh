@@ -3,7 +3,7 @@
 #   scripts/package.sh [VERSION] [--for x86_64|aarch64] [--program FILE]
 # FILE is gongji, and gongji-bridge must lie beside it. Without FILE, it builds the programs, for this machine's processor
 # unless --for names the other one. docs/install.md says what this needs.
-# The folder packaging has all files that are not generated.
+# The folder scripts/package has all files that are not generated.
 set -eu
 export LC_ALL=C.UTF-8
 cd "$(dirname "$0")/.."
@@ -45,7 +45,7 @@ out=$PWD/target/package
 root=$out/root share=$out/root/usr/share
 rm -rf "$root" "$out/rpm"
 mkdir -p "$root/usr/bin" "$share"/{bash-completion/completions,zsh/vendor-completions,fish/vendor_completions.d,man/man1}
-cp -r packaging/{DEBIAN,etc,usr} "$root"
+cp -r scripts/package/{DEBIAN,etc,usr} "$root"
 cp node/node.example.toml "$root/etc/gongji/"
 "$strip" -o "$root/usr/bin/gongji" "$program"
 "$strip" -o "$root/usr/bin/gongji-bridge" "$bridge"
@@ -54,7 +54,12 @@ gongji completion zsh >"$share/zsh/vendor-completions/_gongji"
 gongji completion fish >"$share/fish/vendor_completions.d/gongji.fish"
 gongji man "$share/man/man1"
 # The pages link to each other, so they keep their places.
-git ls-files -z '*.md' docs bridge/sql bridge/example client/java/examples packaging/ansible | xargs -0 cp --parents --target-directory "$share/doc/gongji"
+git ls-files -z '*.md' docs client/bridge/example client/java/examples | xargs -0 cp --parents --target-directory "$share/doc/gongji"
+# The manual names these two places.
+mkdir "$share/doc/gongji"/{bridge,packaging}
+cp -r client/bridge/sql "$share/doc/gongji/bridge"
+cp -r scripts/ansible "$share/doc/gongji/packaging"
+ln -s ../../bridge/sql "$share/doc/gongji/client/bridge/sql"
 # Debian's own libraries are used if they are installed. Otherwise, Maven downloads them.
 maven=(mvn --quiet --file client/java -DskipTests -Dmaven.javadoc.skip package)
 "${maven[@]}" --settings client/java/debian.xml >/dev/null 2>&1 || "${maven[@]}"
@@ -72,7 +77,7 @@ dpkg-deb --root-owner-group -Zxz --build "$root" "$out"
 if type rpmbuild >/dev/null 2>&1; then
   # RPM has no hyphen in a version.
   rpmbuild --quiet -bb --target "$processor-linux" --define "_topdir $out/rpm" --define "_rpmdir $out" --define "tree $root" \
-    --define "release_version ${version//-/\~}" packaging/gongji.spec
+    --define "release_version ${version//-/\~}" scripts/package/gongji.spec
 else
   echo "rpmbuild is missing, so there is no RPM package" >&2
 fi

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Measures a large ledger (cli/examples/size.rs).
+# Measures a large ledger (node/cli/examples/size.rs).
 #   scripts/size.sh PERSONS            one node: start, payments and snapshot, with an empty file cache
 #   scripts/size.sh PERSONS audit      the same, and an audit
 #   scripts/size.sh PERSONS cluster    three nodes under 1500 payments a second, while a fourth joins over 200 Mbit/s

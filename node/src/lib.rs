@@ -1,4 +1,4 @@
-//! A node of the ledger. Each province runs one, with the program in `cli/`.
+//! A node of the ledger. Each province runs one, with the program in `node/cli/`.
 //!
 //! A payment passes these modules in order:
 //!

@@ -1,5 +1,5 @@
 // Made-up clearing in the shapes of the API: eleven closed months, of which October is being paid, and an open one.
-import { places } from '../../web/provinces.js';
+import { places } from '../../client/web/provinces.js';
 import { chance, now, share, yuan } from './world.mjs';
 
 const MONTHS = {

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { speak, word } from '../../web/words.js';
+import { speak, word } from '../../client/web/words.js';
 import { ADDRESSES, open } from './browser.mjs';
 import { COPIED, HIDDEN_FIELDS, HIDDEN_PATHS, UNWORDED, WORDS } from './hidden.mjs';
 import { scenes, start } from './mock.mjs';
@@ -140,7 +140,7 @@ test('a new field is found although pages read others of its name, and so are a 
 
 test('the fields that are read from a copy of their message stand in their modules', () => {
   for (const [modules, entries] of Object.entries(COPIED)) {
-    const source = modules.split(' ').map(name => readFileSync(new URL(`../../web/${name}`, import.meta.url), 'utf8')).join('');
+    const source = modules.split(' ').map(name => readFileSync(new URL(`../../client/web/${name}`, import.meta.url), 'utf8')).join('');
     for (const field of fieldsIn({ entries })) assert.match(source, new RegExp(`[.{']${field.split('.')[1]}\\b`), field);
   }
 });

@@ -60,7 +60,7 @@ async function start() {
   setClock(NOON - 2 * HOUR_MS);
   const ports = ['peer', 'api', 'console'].flatMap(port => [`--listen-${port}`, '127.0.0.1:0']);
   const [program, args] = /** @type {[string, string[]]} */ (command('start', '--new', '--insecure', '--node', '32000001', ...ports,
-    '--data-dir', join(folder, 'data'), '--clock-ahead', join(folder, 'clock'), '--stop-with-stdin', '--console-files', 'web'));
+    '--data-dir', join(folder, 'data'), '--clock-ahead', join(folder, 'clock'), '--stop-with-stdin', '--console-files', 'client/web'));
   node = spawn(program, args, { cwd: root, stdio: ['pipe', 'pipe', 'ignore'] });
   const [ready] = await once(createInterface({ input: /** @type {NodeJS.ReadableStream} */ (node.stdout) }), 'line');
   const [, peer, api, pages] = /peers=(\S+) clients=(\S+).* console=(?:http:\/\/)?([\d.:]+)/.exec(ready) || assert.fail(ready);

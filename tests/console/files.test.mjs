@@ -3,26 +3,26 @@ import assert from 'node:assert/strict';
 import { readFileSync, readdirSync } from 'node:fs';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { areas } from '../../web/areas.js';
-import { en as deskEn } from '../../web/desk/en.js';
-import { en as monthEn } from '../../web/desk/month-en.js';
-import { zh as monthZh } from '../../web/desk/month-zh.js';
-import { en as officeEn } from '../../web/desk/office-en.js';
-import { zh as officeZh } from '../../web/desk/office-zh.js';
-import { zh as deskZh } from '../../web/desk/zh.js';
-import { en } from '../../web/en.js';
-import { zh as firstZh } from '../../web/first-zh.js';
-import { places } from '../../web/provinces.js';
-import { about, fen, monthsUntil, yuan } from '../../web/words.js';
-import { zh } from '../../web/zh.js';
-import { words as story } from '../../cli/src/demo/page/words.js';
+import { areas } from '../../client/web/areas.js';
+import { en as deskEn } from '../../client/web/desk/en.js';
+import { en as monthEn } from '../../client/web/desk/month-en.js';
+import { zh as monthZh } from '../../client/web/desk/month-zh.js';
+import { en as officeEn } from '../../client/web/desk/office-en.js';
+import { zh as officeZh } from '../../client/web/desk/office-zh.js';
+import { zh as deskZh } from '../../client/web/desk/zh.js';
+import { en } from '../../client/web/en.js';
+import { zh as firstZh } from '../../client/web/first-zh.js';
+import { places } from '../../client/web/provinces.js';
+import { about, fen, monthsUntil, yuan } from '../../client/web/words.js';
+import { zh } from '../../client/web/zh.js';
+import { words as story } from '../../node/cli/src/demo/page/words.js';
 
 const read = path => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');
 const filesIn = folder =>
   new Map(
-    readdirSync(new URL(`../../web/${folder}`, import.meta.url))
+    readdirSync(new URL(`../../client/web/${folder}`, import.meta.url))
       .filter(name => name.includes('.'))
-      .map(name => [folder + name, read(`web/${folder}${name}`)]),
+      .map(name => [folder + name, read(`client/web/${folder}${name}`)]),
   );
 const files = filesIn(''),
   deskFiles = filesIn('desk/');
@@ -110,14 +110,14 @@ test('the first page needs only its own texts', () => {
 });
 
 test('names and reasons are those of the program', () => {
-  const rows = read('lib/provinces/src/areas.txt')
+  const rows = read('client/provinces/src/areas.txt')
     .split('\n')
     .filter(line => /^\d/.test(line));
   assert.deepEqual(
     [...areas].map(([area, name]) => `${area} ${name.zh}`),
     rows,
   );
-  const provinces = [...read('lib/provinces/src/lib.rs').matchAll(/entry\((\d\d), "(.+?)", "(.+?)"/g)];
+  const provinces = [...read('client/provinces/src/lib.rs').matchAll(/entry\((\d\d), "(.+?)", "(.+?)"/g)];
   assert.deepEqual(
     places.map(place => [place.code, place.en, place.zh]),
     provinces.map(([, ...province]) => province),

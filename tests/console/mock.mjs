@@ -16,7 +16,7 @@ import { hold, moneyOf, payments, persona, refund, relations } from './family.mj
 import { rare } from './rare.mjs';
 import { activity, now, status } from './world.mjs';
 
-const PAGE = new URL('../../web/', import.meta.url);
+const PAGE = new URL('../../client/web/', import.meta.url);
 const TYPES = { '.html': 'text/html', '.js': 'text/javascript', '.css': 'text/css', '.svg': 'image/svg+xml' };
 
 /** The things that can be the matter with the nation. */

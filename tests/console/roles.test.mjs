@@ -83,7 +83,7 @@ async function start() {
   const ports = ['peer', 'api', 'console'].flatMap(port => [`--listen-${port}`, '127.0.0.1:0']);
   const [program, args] = /** @type {[string, string[]]} */ (command('start', '--new', '--node', '32000001', ...ports,
     '--data-dir', path('data'), '--certs', path('node/32000001'), '--clock-ahead', path('clock'), '--stop-with-stdin',
-    '--console-files', 'web'));
+    '--console-files', 'client/web'));
   node = spawn(program, args, { cwd: root, stdio: ['pipe', 'pipe', 'ignore'] });
   const [ready] = await once(createInterface({ input: /** @type {NodeJS.ReadableStream} */ (node.stdout) }), 'line');
   const [, peer, api] = /peers=(\S+) clients=(\S+)/.exec(ready) || [];

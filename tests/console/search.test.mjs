@@ -1,9 +1,9 @@
 // Checks where a text leads that somebody types or pastes into the console.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { target } from '../../web/target.js';
-import { amountOf } from '../../web/typed.js';
-import { monthAt, short, speak } from '../../web/words.js';
+import { target } from '../../client/web/target.js';
+import { amountOf } from '../../client/web/typed.js';
+import { monthAt, short, speak } from '../../client/web/words.js';
 
 await speak('en');
 await speak('zh');

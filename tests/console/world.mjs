@@ -1,5 +1,5 @@
 // A made-up nation in the shapes of the API: 32 provinces that pay one another. The same seed gives the same figures.
-import { places } from '../../web/provinces.js';
+import { places } from '../../client/web/provinces.js';
 
 /** The people of each province in millions, those drawn there by work, and those who stayed at home elsewhere. */
 const sizes = {

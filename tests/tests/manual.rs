@@ -85,7 +85,7 @@ impl Site {
 
     /// Runs a block line by line, and leaves the node that it starts running.
     async fn follow(&mut self, machine: u64, block: &str) {
-        let unit = fs::read_to_string(source("packaging/usr/lib/systemd/system/gongji.service"));
+        let unit = fs::read_to_string(source("scripts/package/usr/lib/systemd/system/gongji.service"));
         let unit = unit.expect("the service");
         let service = unit.lines().find_map(|line| line.strip_prefix("ExecStart=/usr/bin/"));
         for line in block.lines().filter_map(|line| line.split('#').next()).map(str::trim) {

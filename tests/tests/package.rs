@@ -23,7 +23,7 @@ fn an_install_takes_over_the_groups_that_a_purge_has_left() {
         std::fs::write(&path, format!("#!/bin/sh\n{script}\n")).expect("written");
         std::fs::set_permissions(&path, PermissionsExt::from_mode(0o755)).expect("executable");
     }
-    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../packaging/DEBIAN/postinst");
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/package/DEBIAN/postinst");
     let output = Command::new("/bin/sh").args([script, "configure"]).env("PATH", folder.path()).output();
     let output = output.expect("a shell");
     assert!(output.status.success(), "{output:?}");

@@ -1,7 +1,7 @@
 //! The node's third port: a page for browsers with its data, and metrics for monitoring.
 //!
 //! ```text
-//! /                            the page: the files in `web/`, which the program contains
+//! /                            the page: the files in `client/web/`, which the program contains
 //! /v1/…                        the page's data: the gRPC services, as JSON (`service::rest`)
 //! /sign-in                     the links of `gongji console`
 //! /verify.html                 a page that checks receipts, also without this node

@@ -11,7 +11,7 @@ use wire::json::POOL;
 
 const PAGE: &str = include_str!("verify.html");
 /// The console's table of provinces.
-const PROVINCES: &str = include_str!("../../../web/provinces.js");
+const PROVINCES: &str = include_str!("../../../client/web/provinces.js");
 
 /// Writes the page. `witnesses` is the text of a [`client::proof::WitnessPolicy`].
 pub fn page(witnesses: &str) -> String {

@@ -79,7 +79,7 @@ fn read(path: &str) -> String {
 /// A transaction without its caller, for each verb of clients, by the label of its row. The fields are those of
 /// `gongji submit --example`.
 fn examples() -> BTreeMap<String, Value> {
-    let lines = read("cli/src/cli/submit/examples.jsonl");
+    let lines = read("node/cli/src/cli/submit/examples.jsonl");
     let lines: Vec<Value> = lines.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect();
     let value_of = |field: &str| {
         let mut calls = lines.iter().filter_map(Value::as_object).flat_map(Map::values);

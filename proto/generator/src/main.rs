@@ -48,7 +48,7 @@ fn the_generated_files_follow_from_the_api() -> Result<(), Box<dyn Error>> {
         ("client/rust/src/call/verbs.rs", verbs::sdk(&api)),
         ("client/rust/src/query/records.rs", queries::sdk_records(&api)),
         ("client/rust/src/query/pages/lists.rs", queries::sdk_lists(&api)),
-        ("cli/src/cli/query/records.rs", queries::commands(&api)),
+        ("node/cli/src/cli/query/records.rs", queries::commands(&api)),
         ("node/src/service/query/methods.rs", queries::service(&api)),
         ("node/wire/src/calls/verbs.rs", verbs::calls(&api)),
         ("node/wire/src/events/kinds.rs", verbs::events(&api)),

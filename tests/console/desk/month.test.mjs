@@ -5,7 +5,7 @@ import { randomUUID } from 'node:crypto';
 import { readdirSync, readFileSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { before, test } from 'node:test';
-import { places } from '../../../web/provinces.js';
+import { places } from '../../../client/web/provinces.js';
 import { signIn } from './clerk.mjs';
 import { dayAt, goTo, HOSPITALS, LAST_MONTH as MONTH, LAST_MONTH_AT, query, revision, startLedger, submit } from './ledger.mjs';
 import { openOffices } from './office.mjs';

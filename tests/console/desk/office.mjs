@@ -52,7 +52,7 @@ export async function startDesk(office) {
   const config = path(`desk-${office}.toml`);
   writeFileSync(config, settings(office, desks[office]?.address || '127.0.0.1:0'));
   const { child, ready } = await serve(`desk-${office}`, gongjiLine('desk', '--new', '--config', config, '--addr', node.api,
-    '--certs', path(`desk/${office}`), '--console-files', 'web'));
+    '--certs', path(`desk/${office}`), '--console-files', 'client/web'));
   desks[office] = { ...desks[office], child, address: (/desk=(\S+)/.exec(ready) || [])[1] };
 }
 

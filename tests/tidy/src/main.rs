@@ -50,7 +50,7 @@ fn code(line: &str) -> &str {
 
 /// Source files of the node and of its program whose code contains a word.
 fn sources_naming(word: &str) -> Vec<String> {
-    let crates = "backup cli lib/files lib/load lib/operator lib/provinces lib/spreadsheet lib/statement node node/host node/state node/wire";
+    let crates = "backup cli client/files client/load node/operator client/provinces client/spreadsheet client/statement node node/host node/state node/wire";
     crates.split(' ').flat_map(|folder| naming(&format!("{folder}/src"), word)).collect()
 }
 
@@ -129,7 +129,7 @@ fn crates_know_only_what_lies_below_them() {
     assert!(!knows("node/ledger/Cargo.toml", "proto"), "the ledger must not know proto");
     assert!(!knows("client/rust/Cargo.toml", "ledger"), "an SDK must not change because a rule did");
     assert!(!knows("client/rust/Cargo.toml", "node"), "the client must not know the node");
-    assert!(!knows("lib/spreadsheet/Cargo.toml", "wire"), "spreadsheets must not know the contract");
+    assert!(!knows("client/spreadsheet/Cargo.toml", "wire"), "spreadsheets must not know the contract");
     assert!(!knows("node/Cargo.toml", "clap"), "the library must not know the command line");
     for folder in
         source_folders().iter().filter(|folder| folder.starts_with("lib/") || folder.starts_with("node/"))
@@ -338,7 +338,7 @@ fn anchors(document: &Path) -> Vec<String> {
 
 #[test]
 fn help_errors_and_the_api_use_the_terms_of_the_manual() {
-    let texts = ["docs/openapi.json", "lib/i18n/src/zh.toml"].map(|path| root().join(path));
+    let texts = ["docs/openapi.json", "client/i18n/src/zh.toml"].map(|path| root().join(path));
     for path in files("docs", "md").iter().chain(&texts) {
         let words = read(path).to_lowercase().replace(['.', ',', '\''], " ");
         for term in [

@@ -22,12 +22,12 @@ fn knows(file: &Path, outcome: &str) -> bool {
 
 #[test]
 fn every_client_knows_every_outcome() {
-    let with_batches = ["client/rust/src/outcome.rs", "cli/src/cli/submit/results.rs", "web/desk/steps.js"]
+    let with_batches = ["client/rust/src/outcome.rs", "node/cli/src/cli/submit/results.rs", "client/web/desk/steps.js"]
         .map(|path| root().join(path));
     let mut without_batches: Vec<PathBuf> =
         ["cs", "java", "pas", "py", "sh"].iter().flat_map(|ending| files("client/other", ending)).collect();
     without_batches
-        .extend(["tests/vectors/outcomes.json", "cli/src/bench/http.rs"].map(|path| root().join(path)));
+        .extend(["tests/vectors/outcomes.json", "node/cli/src/bench/http.rs"].map(|path| root().join(path)));
 
     let outcomes = outcomes();
     assert!(outcomes.len() > 5, "the outcomes were not found: {outcomes:?}");

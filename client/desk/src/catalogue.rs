@@ -1,0 +1,164 @@
+//! The verbs without a form of their own. The page makes their forms from the descriptors of the API.
+
+use client::trust::Office;
+use i18n::{chinese, chinese_value, in_chinese, in_english};
+use serde_json::{Value, json};
+use wire::verbs::{Choice, Field, Form, VERBS, Verb};
+
+// The verbs by the offices that may send them. A test compares them with the table of rights.
+const OF_NATION: &str = "activate_rules adjust_prepayment register_area register_province set_area_open set_calendar \
+    set_policy set_time_back";
+const OF_NATION_AND_PROVINCES: &str =
+    "merge_area set_account_keeping set_area_terms set_province_terms set_tariff";
+const OF_PROVINCES: &str =
+    "fund_prepayment move_institution recall_prepayment register_institution replace_institution";
+const OF_PROVINCES_AND_AREAS: &str = "abandon_transfer accept_transfer apply_transfer book_credit complete_transfer \
+    debit_account decline_application fail_transfer import_quota import_relation \
+    move_within_province payout receive_transfer reduce_quota return_payout send_transfer set_coverage set_direct_limits \
+    set_insurance_status set_priority set_retired terminate_insurance";
+const OF_ALL: &str = "enrol_person reverse";
+/// No office is offered these, and nodes refuse them from rule level 8 on. Items of earlier versions may have them.
+const WITHDRAWN: [&str; 2] = ["fund_application", "fund_quota"];
+
+/// The English names of the fields whose names in the API do not explain them. The page adds the unit of a duration.
+const ENGLISH: [(&str, &str); 33] = [
+    ("request_window_ms", "time for which a request is remembered"),
+    ("request_ahead_ms", "time by which a request may be early"),
+    ("proposal_days", "days until a proposal lapses"),
+    ("donors_max", "most donors of one person"),
+    ("own_account_first", "the own account pays first"),
+    ("hold_ms", "time for which money is held"),
+    ("offers", "a new quota must be accepted"),
+    ("offer_return_minute", "time at which open offers return"),
+    ("one_offer_at_a_time", "only one open offer for each donor"),
+    ("raises_per_day", "most quotas that a donor sets in a day"),
+    ("raise_max", "largest quota at a time"),
+    ("closed_from_minute", "no quotas are set from"),
+    ("closed_until_minute", "no quotas are set until"),
+    ("stopped_may_offer", "a donor whose insurance is stopped may set quotas"),
+    ("change_releases", "a change of insurance ends relations"),
+    ("refund_days", "days in which a payment can be refunded"),
+    ("confirm_before_payment", "a line is paid only once both sides confirm it"),
+    ("hard_stop", "aid stops when the prepayment fund is used up"),
+    ("prepayment_percent", "size of a fund, in percent of an average month"),
+    ("prepayment_months", "months in that average"),
+    ("yellow_percent", "yellow alarm of a fund, in percent"),
+    ("red_percent", "red alarm of a fund, in percent"),
+    ("source_days", "working days to send a balance"),
+    ("transfer_days", "working days for a whole transfer"),
+    ("donor_binds_alone", "a donor binds a relative alone"),
+    ("last_bill_days", "days in which bills are paid after a death"),
+    ("floor", "balance that a donor must keep"),
+    ("pays_here", "quotas pay at the area's own institutions"),
+    ("pays_elsewhere", "quotas pay in other areas"),
+    ("pays_premiums", "quotas pay premiums"),
+    ("returns_late", "unused quota returns at the end of the next month"),
+    ("outside", "the province's own book keeps the accounts"),
+    ("application_seconds", "seconds until an application for quota lapses"),
+];
+
+/// The name of a field in the present language.
+pub fn field_name(name: &str) -> String {
+    let english = ENGLISH.iter().find(|(known, _)| *known == name).map(|(_, english)| *english);
+    chinese(name).or(english).map_or_else(|| name.replace('_', " "), str::to_owned)
+}
+
+fn is_for(office: Office, verb: &str) -> bool {
+    let lists: &[&str] = match office {
+        Office::National => &[OF_NATION, OF_NATION_AND_PROVINCES, OF_ALL],
+        Office::Province(_) => &[OF_NATION_AND_PROVINCES, OF_PROVINCES, OF_PROVINCES_AND_AREAS, OF_ALL],
+        Office::Area(_) => &[OF_PROVINCES_AND_AREAS, OF_ALL],
+    };
+    lists.iter().flat_map(|list| list.split_whitespace()).any(|name| name == verb)
+}
+
+/// True if some office has this verb in the shared form.
+pub fn has(verb: &str) -> bool {
+    WITHDRAWN.contains(&verb)
+        || [Office::National, Office::Province(0)].into_iter().any(|office| is_for(office, verb))
+}
+
+/// All these verbs, with their fields in both languages.
+pub fn to_json(office: Office) -> Value {
+    let describe = |verb: &Verb| {
+        json!({
+            "name": verb.name,
+            "label": label(&verb.name, chinese(&verb.name)),
+            "is_offered": is_for(office, &verb.name),
+            "fields": verb.fields.iter().map(describe_field).collect::<Value>(),
+        })
+    };
+    in_chinese(|| VERBS.iter().filter(|verb| has(&verb.name)).map(describe).collect())
+}
+
+fn describe_field(field: &Field) -> Value {
+    let (form, choices) = match &field.form {
+        Form::Text => ("text", &[][..]),
+        Form::Amount => ("amount", &[][..]),
+        Form::Number => ("number", &[][..]),
+        Form::Time => ("time", &[][..]),
+        Form::Bool => ("bool", &[][..]),
+        Form::Presence => ("presence", &[][..]),
+        Form::Enum(choices) => ("choice", &choices[..]),
+    };
+    let choice = |choice: &Choice| json!({"value": choice.name, "label": label(&choice.short, chinese_value(&choice.name))});
+    let names = || field.path.iter().map(|name| field_name(name)).collect::<Vec<_>>().join(" / ");
+    json!({
+        "path": field.path,
+        "label": label(&in_english(names), Some(&names())),
+        "comment": field.comment,
+        "form": form,
+        "choices": choices.iter().map(choice).collect::<Value>(),
+        "is_list": field.is_list,
+        "oneof": field.oneof,
+    })
+}
+
+fn label(name: &str, chinese: Option<&str>) -> Value {
+    let mut english = name.replace(['_', '-'], " ");
+    english[..1].make_ascii_uppercase();
+    json!({"zh": chinese.unwrap_or(name), "en": english})
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::verbs::Rule;
+    use wire::json::JsonCodec;
+
+    #[test]
+    fn staff_can_do_at_the_desk_whatever_their_certificates_allow() {
+        let rights = include_str!("../../../docs/rights.md");
+        let is_of_programs = |name: &str| {
+            [
+                "revise_bill",
+                "report_export",
+                "set_person_keys",
+                "report_caught_up",
+                "report_lost_bill",
+                "report_repeated",
+                "report_sums",
+            ]
+            .contains(&name)
+        };
+        for verb in VERBS.iter().filter(|verb| !verb.is_deprecated && !is_of_programs(&verb.name)) {
+            let name = &verb.name;
+            let row: String = rights
+                .lines()
+                .filter(|row| row.starts_with("| `") && row.contains(&format!("`{name}`")))
+                .collect();
+            assert!(!row.is_empty(), "the table lacks {name}");
+            let message: proto::v1::Transaction =
+                JsonCodec::of("Transaction").read(&json!({name: {}}).to_string()).expect("a transaction");
+            assert_eq!(
+                message.call.as_ref().and_then(Rule::of).is_some(),
+                row.contains("`staff/") || name == "set_quota" || WITHDRAWN.contains(&&**name),
+                "{name}"
+            );
+            for office in [Office::National, Office::Province(32), Office::Area(320_500)] {
+                let may_send = row.contains(&format!("`staff/{office}/"));
+                assert_eq!(is_for(office, name), has(name) && may_send, "{name} of {office}");
+            }
+        }
+    }
+}

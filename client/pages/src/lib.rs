@@ -1,0 +1,26 @@
+//! Serves the files in `client/web/` to browsers, for a node's console and for the desk.
+
+mod files;
+mod gzip;
+
+pub use files::serve_file;
+pub use gzip::compress_status;
+
+use axum::http::HeaderValue;
+use axum::response::Response;
+
+/// Headers of every response that has none of its own. The page may load and ask only what its port serves,
+/// so nothing that gets into it can send data elsewhere.
+const SECURITY_HEADERS: [(&str, &str); 3] = [
+    ("content-security-policy", "default-src 'self'; frame-ancestors 'none'"),
+    ("x-content-type-options", "nosniff"),
+    ("referrer-policy", "no-referrer"),
+];
+
+/// Adds the headers that confine a page in the browser.
+pub async fn with_security_headers(mut response: Response) -> Response {
+    for (name, value) in SECURITY_HEADERS {
+        response.headers_mut().entry(name).or_insert(HeaderValue::from_static(value));
+    }
+    response
+}
