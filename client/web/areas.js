@@ -2,7 +2,7 @@
 import { placeOf } from './provinces.js';
 import { settings } from './words.js';
 
-// The areas of client/provinces/src/areas.txt: the two digits of a province, then its areas with 中文 and English. Their
+// The areas of proto/rust/src/areas.txt: the two digits of a province, then its areas with 中文 and English. Their
 // numbers, which come next in the code, go up by one from 01 unless another one is given.
 const table = `
 11 00北京Beijing

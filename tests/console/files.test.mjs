@@ -110,14 +110,14 @@ test('the first page needs only its own texts', () => {
 });
 
 test('names and reasons are those of the program', () => {
-  const rows = read('client/provinces/src/areas.txt')
+  const rows = read('proto/rust/src/areas.txt')
     .split('\n')
     .filter(line => /^\d/.test(line));
   assert.deepEqual(
     [...areas].map(([area, name]) => `${area} ${name.zh}`),
     rows,
   );
-  const provinces = [...read('client/provinces/src/lib.rs').matchAll(/entry\((\d\d), "(.+?)", "(.+?)"/g)];
+  const provinces = [...read('proto/rust/src/provinces.rs').matchAll(/entry\((\d\d), "(.+?)", "(.+?)"/g)];
   assert.deepEqual(
     places.map(place => [place.code, place.en, place.zh]),
     provinces.map(([, ...province]) => province),

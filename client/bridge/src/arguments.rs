@@ -1,12 +1,13 @@
 //! The command line. Its doc comments are the help, and keys of the Chinese catalogue: each has one line.
 
 use clap::Parser;
-use i18n::{Language, tr};
+use program::i18n::Language;
+use program::tr;
 use std::path::PathBuf;
 
 /// Connects a province's own book of personal accounts with the ledger
 #[derive(Debug, Parser)]
-#[command(name = "gongji-bridge", version, max_term_width = runtime::help::MAX_WIDTH)]
+#[command(name = "gongji-bridge", version, max_term_width = program::help::MAX_WIDTH)]
 #[command(after_help = tr!("The manual is docs/bridge.md."))]
 pub struct Arguments {
     /// The settings file (TOML)

@@ -3,9 +3,10 @@
 //! The same error may end a command, or be logged and retried. It therefore keeps its texts in both languages, and
 //! becomes a [`CliError`] only when it is shown.
 
-use i18n::{Message, in_english, message};
-use runtime::CliError;
-use runtime::mask::replace_secrets;
+use program::CliError;
+use program::i18n::{Message, in_english};
+use program::mask::replace_secrets;
+use program::message;
 use std::fmt;
 
 /// The exit codes of the bridge. The numbers are those of `gongji`.

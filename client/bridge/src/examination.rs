@@ -2,7 +2,8 @@
 
 use crate::error::{BridgeError, Exit, Result};
 use client::Yuan;
-use i18n::{Message, message, tr};
+use program::i18n::Message;
+use program::{message, tr};
 use std::process::Stdio;
 
 /// The least balance of a test account above its floor, in fen.

@@ -4,16 +4,16 @@ use bridge::arguments::{Arguments, Command};
 use bridge::error::{BridgeError, Exit, Result};
 use bridge::settings::Settings;
 use clap::CommandFactory;
-use i18n::message;
-use runtime::CliError;
-use runtime::log::{self, LogFormat};
+use program::CliError;
+use program::log::{self, LogFormat};
+use program::message;
 use std::process::ExitCode;
 use tokio::signal::unix::{SignalKind, signal};
 
 #[tokio::main(worker_threads = 2)]
 async fn main() -> ExitCode {
-    i18n::choose();
-    let Arguments { config, command, .. } = runtime::help::parse(Arguments::command());
+    program::i18n::choose();
+    let Arguments { config, command, .. } = program::help::parse(Arguments::command());
     let settings = match Settings::read(&config) {
         Ok(settings) => settings,
         Err(error) => return report(&error),

@@ -246,7 +246,7 @@ impl Monitor {
         let is_healthy = self.reasons_not_ready().is_empty();
         let state = self.state.lock();
         let progress = &state.progress;
-        let certificate = runtime::monitor::ledger_certificate(self.client.certificate_expiry());
+        let certificate = program::monitor::ledger_certificate(self.client.certificate_expiry());
         let gauges = [
             (certificate.name, certificate.help, certificate.value),
             ("healthy", "1 while the health check passes", f64::from(is_healthy)),
@@ -303,7 +303,7 @@ impl Monitor {
             .route("/livez", get(async || "ok\n"))
             .route("/readyz", readiness)
             .fallback(async |address: axum::http::Uri| {
-                (StatusCode::NOT_FOUND, runtime::removed::step(address.path()).unwrap_or_default())
+                (StatusCode::NOT_FOUND, program::removed::step(address.path()).unwrap_or_default())
             });
         // The server tries again after every error.
         _ = axum::serve(listener, routes).await;

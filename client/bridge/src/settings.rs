@@ -7,10 +7,11 @@ pub use book::BookSettings;
 pub use database::{DatabaseSettings, Dialect};
 
 use crate::error::{BridgeError, Exit, Result};
-use i18n::{Message, message, tr};
-use runtime::CliError;
-use runtime::log::{LevelFilter, LogSettings, Targets, parse_filter};
-use runtime::settings::{SettingsFile, invalid_value, value};
+use program::CliError;
+use program::i18n::Message;
+use program::log::{LevelFilter, LogSettings, Targets, parse_filter};
+use program::settings::{SettingsFile, invalid_value, value};
+use program::{message, tr};
 use serde::Deserialize;
 use std::net::SocketAddr;
 use std::ops::RangeInclusive;
@@ -79,7 +80,7 @@ pub fn invalid_setting(what: Message) -> BridgeError {
 
 /// Reads a file that the settings name.
 pub fn read_text(path: &Path) -> Result<String> {
-    runtime::text::read_unicode(path)
+    program::text::read_unicode(path)
         .map_err(|error| invalid_setting(message!("cannot read {}", path.display())).because(error))
 }
 

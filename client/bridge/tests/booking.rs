@@ -371,7 +371,8 @@ async fn a_new_id_with_an_account_of_its_own_is_not_charged_again() {
 
 #[test]
 fn calls_and_answers_are_those_of_the_openapi_document() {
-    let document: Value = serde_json::from_str(include_str!("../../../docs/book-openapi.json")).expect("JSON");
+    let document: Value =
+        serde_json::from_str(include_str!("../../../docs/book-openapi.json")).expect("JSON");
     let keys = |object: &Value| Vec::from_iter(object.as_object().expect("an object").keys().cloned());
     let schemas = &document["components"]["schemas"];
     assert_eq!(

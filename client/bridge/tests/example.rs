@@ -111,8 +111,8 @@ impl ExampleBook {
         };
         let mut roots = RootCertStore::empty();
         roots.add(read("book")).expect("a certificate");
-        let builder =
-            ClientConfig::builder_with_provider(tls::provider()).with_safe_default_protocol_versions();
+        let builder = ClientConfig::builder_with_provider(program::tls::provider())
+            .with_safe_default_protocol_versions();
         let builder = builder.expect("versions of TLS").with_root_certificates(roots);
         let Some(name) = certificate else { return builder.with_no_client_auth() };
         let key = PrivateKeyDer::from_pem_file(self.folder.join(format!("{name}.key"))).expect("a key");

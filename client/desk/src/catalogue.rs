@@ -1,7 +1,7 @@
 //! The verbs without a form of their own. The page makes their forms from the descriptors of the API.
 
 use client::trust::Office;
-use i18n::{chinese, chinese_value, in_chinese, in_english};
+use program::i18n::{chinese, chinese_value, in_chinese, in_english};
 use serde_json::{Value, json};
 use wire::verbs::{Choice, Field, Form, VERBS, Verb};
 

@@ -10,11 +10,11 @@ use crate::store::Store;
 use crate::workflow::Workflow;
 use client::trust::{Job, Name, Purpose};
 use client::{Client, Keyring};
-use i18n::tr;
 use identity::PersonKey;
 use parking_lot::{Mutex, RwLock};
-use runtime::monitor::{Counters, PROBE_TIMEOUT, Probe, counters};
-use runtime::{CliError, Exit};
+use program::monitor::{Counters, PROBE_TIMEOUT, Probe, counters};
+use program::tr;
+use program::{CliError, Exit};
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -152,7 +152,7 @@ impl Desk {
     /// Replaces the staff and the certificates by those that `read` finds in a file. If anything is wrong with it, the former
     /// ones stay, except for the staff whom it does not name any more.
     pub fn reload(&self, file: &Path, read: impl FnOnce() -> Result<Settings, CliError>) {
-        let new = i18n::in_english(|| {
+        let new = program::i18n::in_english(|| {
             let settings = read()?;
             Ok::<_, CliError>((Credentials::read(&settings)?, self.settings.needs_restart(&settings)))
         });
@@ -161,9 +161,9 @@ impl Desk {
             Ok((mut credentials, pending)) => {
                 credentials.staff.retain(|_, clerk| self.settings.office.contains(clerk.office));
                 credentials.revoked.keep(&self.credentials().revoked);
-                if let Err(error) =
-                    i18n::in_english(|| self.workflow.store.merge_revocations(&mut credentials.revoked))
-                {
+                if let Err(error) = program::i18n::in_english(|| {
+                    self.workflow.store.merge_revocations(&mut credentials.revoked)
+                }) {
                     tracing::error!(why = %error.summary(), "the new revocations count, but are not stored");
                 }
                 let staff = credentials.staff.len();

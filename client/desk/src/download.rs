@@ -4,7 +4,7 @@ use crate::error::{Error, Result};
 use axum::body::Body;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use i18n::tr;
+use program::tr;
 use std::fmt::Display;
 use std::fs::{self, File};
 use std::io;

@@ -10,7 +10,7 @@ use crate::{particulars, results};
 use client::trust::Office;
 use client::{Caller, Client, Outcome, Read, Reason, RequestId};
 use futures::{StreamExt, TryStreamExt, stream};
-use i18n::tr;
+use program::tr;
 use proto::v1::transaction::Call;
 use proto::v1::{self as pb};
 use serde::Deserialize;

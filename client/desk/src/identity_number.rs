@@ -2,9 +2,9 @@
 
 use crate::error::{Error, Result};
 use axum::http::StatusCode;
-use i18n::tr;
 use identity::{DocumentFault, IdentityDocument, OddNumbers, PersonKey, half_width};
-use runtime::text::is_blank;
+use program::text::is_blank;
+use program::tr;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 

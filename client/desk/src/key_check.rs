@@ -1,9 +1,9 @@
 //! Compares a pseudonymisation key with those that the ledger has. Under another key, every person looks like a stranger.
 
 use client::{Client, Error, KeyStatus};
-use i18n::tr;
 use identity::PersonKey;
-use runtime::{CliError, Exit};
+use program::tr;
+use program::{CliError, Exit};
 
 /// The reason why a key must not be used.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,7 +1,7 @@
 //! Writes the outcomes of transactions as the HTTP API of the nodes does.
 
 use client::{Outcome, ReasonText, Receipt};
-use i18n::tr;
+use program::tr;
 use proto::v1::{self as pb, Reason};
 use serde_json::{Value, json};
 use wire::json::JsonCodec;
@@ -58,7 +58,7 @@ pub fn skipped(verb: &str) -> Value {
     json!({
         "outcome": pb::Outcome::Refused.as_str_name(),
         "reason": "RECORD_CHANGED",
-        "reason_text": {"zh": i18n::in_chinese(text), "en": i18n::in_english(text)},
+        "reason_text": {"zh": program::i18n::in_chinese(text), "en": program::i18n::in_english(text)},
     })
 }
 

@@ -22,7 +22,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Extension, Router};
 use guard::Json;
-use i18n::tr;
+use program::tr;
 use serde_json::json;
 use std::sync::Arc;
 
@@ -50,7 +50,7 @@ pub fn router(desk: Arc<Desk>) -> Router {
         .route_layer(from_fn_with_state(desk.clone(), guard::require_sign_in))
         .fallback(page)
         .layer(from_fn_with_state(desk.clone(), guard::admit))
-        .layer(map_response(pages::with_security_headers))
+        .layer(map_response(program::pages::with_security_headers))
         .with_state(desk)
 }
 
@@ -58,7 +58,7 @@ async fn page(State(desk): State<Arc<Desk>>, request: Request) -> Response {
     if ![Method::GET, Method::HEAD].contains(request.method()) {
         return Error::not_found().into_response();
     }
-    pages::serve_file(desk.console_files.as_deref(), INDEX, &request)
+    program::pages::serve_file(desk.console_files.as_deref(), INDEX, &request)
 }
 
 async fn me(State(desk): State<Arc<Desk>>, Extension(clerk): Extension<Clerk>) -> Response {

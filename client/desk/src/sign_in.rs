@@ -8,11 +8,11 @@ use crate::settings::{AuthorityFiles, ProxySettings, Settings, invalid};
 use crate::staff::Clerk;
 use crate::store::Revocations;
 use axum::http::{HeaderMap, StatusCode};
-use i18n::tr;
-use runtime::CliError;
+use program::CliError;
+use program::tls::{ClientAuthority, Identity, ServerCertificate};
+use program::tr;
 use rustls::pki_types::CertificateDer;
 use std::collections::BTreeMap;
-use tls::{ClientAuthority, Identity, ServerCertificate};
 
 /// The settings that a reload replaces, with the contents of their files.
 #[derive(Clone)]
@@ -72,7 +72,7 @@ impl Credentials {
         let certificate = chain.first().ok_or(SignInFailure::NoCertificate)?;
         let refused = |cause: &str| SignInFailure::Certificate(cause.to_owned());
         let common_name = common_name(certificate).ok_or_else(|| refused("it has no common name"))?;
-        if tls::revocation_key(certificate).is_some_and(|key| self.revoked.contains(&key)) {
+        if program::tls::revocation_key(certificate).is_some_and(|key| self.revoked.contains(&key)) {
             return Err(refused("invalid peer certificate: Revoked"));
         }
 

@@ -2,7 +2,7 @@
 
 use crate::error::{Error, Result};
 use client::trust::{Job, Name, Office};
-use i18n::tr;
+use program::tr;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 

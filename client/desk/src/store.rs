@@ -14,9 +14,9 @@ use axum::http::StatusCode;
 use client::trust::Office;
 use database::FileResult;
 use file::{FILE_NAME, ItemFile};
-use i18n::tr;
 use parking_lot::Mutex;
-use runtime::{CliError, Exit};
+use program::tr;
+use program::{CliError, Exit};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -97,7 +97,7 @@ impl Store {
         let store = self.clone();
         let task = tokio::task::spawn_blocking(move || {
             let mut slot = store.file.lock();
-            let file = slot.take().map_or_else(|| i18n::in_english(|| store.open_file()), Ok)?;
+            let file = slot.take().map_or_else(|| program::i18n::in_english(|| store.open_file()), Ok)?;
             let value = work(&store, &file)?;
             *slot = Some(file);
             FileResult::Ok(value)

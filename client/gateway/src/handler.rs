@@ -25,13 +25,13 @@ use bytes::Bytes;
 use client::Client;
 use futures::future::BoxFuture;
 use parking_lot::RwLock;
-use runtime::CliError;
-use runtime::monitor::{PROBE_TIMEOUT, Probe};
+use program::CliError;
+use program::monitor::{PROBE_TIMEOUT, Probe};
+use program::tls::{Identity, ServerCertificate};
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant, SystemTime};
-use tls::{Identity, ServerCertificate};
 use tokio_rustls::TlsConnector;
 
 /// The time that [`Fault::Slow`] takes.
@@ -55,8 +55,9 @@ impl Credentials {
         let pair = settings.tls_cert_file.as_deref().zip(settings.tls_key_file.as_deref());
         let certificate =
             pair.map(|(cert_file, key_file)| ServerCertificate::read(Identity { cert_file, key_file }, &[]));
-        let upstream = settings.upstream_ca_file.as_deref().map(|file| tls::client_config(file, None));
-        let unusable = |why: i18n::Message| crate::settings::invalid(why.to_string());
+        let upstream =
+            settings.upstream_ca_file.as_deref().map(|file| program::tls::client_config(file, None));
+        let unusable = |why: program::i18n::Message| crate::settings::invalid(why.to_string());
         Ok(Credentials {
             members: Members::read(settings)?,
             certificate: certificate.transpose().map_err(unusable)?,
@@ -121,7 +122,7 @@ impl Gateway {
 
     /// Takes the institutions, secrets, certificates and held bills of the settings that `read` returns: all or none. Logs the result.
     pub fn reload(&self, read: impl FnOnce() -> Result<Settings, CliError>) {
-        let result = i18n::in_english(|| {
+        let result = program::i18n::in_english(|| {
             let new = read()?;
             self.new_credentials(&new).map(|credentials| (new, credentials))
         });
@@ -148,7 +149,7 @@ impl Gateway {
     /// Reads the credentials of new settings, unless these differ in something that a reload cannot change.
     fn new_credentials(&self, new: &Settings) -> Result<Credentials, CliError> {
         // These errors go only to the log, so they have no Chinese.
-        let refusal = |what: String| CliError::new(runtime::Exit::Usage, what);
+        let refusal = |what: String| CliError::new(program::Exit::Usage, what);
         if let Some(name) = self.settings.needs_restart(new) {
             return Err(refusal(format!("a change of {name} needs a restart")));
         }

@@ -5,7 +5,7 @@ use crate::refusal::Refusal;
 use crate::settings::{Member, Settings, Signing};
 use crate::signature::{FAMILIES, Family};
 use axum::http::HeaderMap;
-use runtime::CliError;
+use program::CliError;
 use std::collections::BTreeMap;
 use std::time::SystemTime;
 

@@ -5,8 +5,8 @@ use crate::incidents::Incidents;
 use crate::message::{MoneyTransaction, REVERSAL, Request};
 use crate::refusal::Refusal;
 use crate::trace::Trace;
+use program::monitor::{Counters, GaugeReading, counters, encode, registry};
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
-use runtime::monitor::{Counters, GaugeReading, counters, encode, registry};
 use std::net::IpAddr;
 use std::time::Duration;
 

@@ -19,14 +19,14 @@ use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::conn::auto;
 use hyper_util::server::graceful::{GracefulShutdown, Watcher};
-use runtime::monitor::{self, GaugeReading, OPEN_METRICS};
+use program::monitor::{self, GaugeReading, OPEN_METRICS};
+use program::tls::Stream;
 use std::convert::Infallible;
 use std::net::IpAddr;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
-use tls::Stream;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tokio::time::{Instant, sleep, timeout_at};
@@ -311,7 +311,7 @@ impl Server {
             }
             "/metrics" => Some(StatusCode::NOT_FOUND.into_response()),
             path => {
-                runtime::removed::step(path).map(|step| (StatusCode::NOT_FOUND, step + "\n").into_response())
+                program::removed::step(path).map(|step| (StatusCode::NOT_FOUND, step + "\n").into_response())
             }
         }
     }

@@ -3,12 +3,12 @@
 use crate::message::{Charset, Quirks};
 use crate::signature::{FAMILIES, Family, Key};
 use axum::http::Uri;
-use i18n::tr;
 use identity::PersonKey;
-use runtime::CliError;
-use runtime::log::LogSettings;
-use runtime::monitor::MonitorSettings;
-use runtime::settings::{SettingsFile, value};
+use program::CliError;
+use program::log::LogSettings;
+use program::monitor::MonitorSettings;
+use program::settings::{SettingsFile, value};
+use program::tr;
 use serde::Deserialize;
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
@@ -310,7 +310,7 @@ pub(crate) fn invalid(what: String) -> CliError {
 
 /// Reads a file that the settings name.
 fn read_file(path: &Path) -> Result<String, CliError> {
-    runtime::text::read_unicode(path)
+    program::text::read_unicode(path)
         .map_err(|error| invalid(tr!("cannot read {}", path.display())).because(error))
 }
 

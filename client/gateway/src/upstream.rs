@@ -12,13 +12,13 @@ use bytes::Bytes;
 use http_body_util::Full;
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
-use i18n::Message;
-use runtime::monitor::PROBE_TIMEOUT;
+use program::i18n::Message;
+use program::monitor::PROBE_TIMEOUT;
+use program::tls::Connector;
 use std::error::Error;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
-use tls::Connector;
 use tokio::time::{Instant, timeout, timeout_at};
 use tokio_rustls::TlsConnector;
 
@@ -72,7 +72,7 @@ fn is_proxy_error(status: StatusCode) -> bool {
 
 /// An error for the log: a failure of TLS with its cure, and any other with its causes.
 fn with_causes(error: &(dyn Error + 'static)) -> String {
-    if let Some(explanation) = tls::explain(error) {
+    if let Some(explanation) = program::tls::explain(error) {
         return explanation.english().to_owned();
     }
     let causes = std::iter::successors(Some(error), |&error| error.source());
@@ -118,7 +118,7 @@ impl Upstream {
     pub async fn try_handshake(&self) -> Handshake {
         match timeout(PROBE_TIMEOUT, self.first_page()).await {
             Ok(Ok(_)) => Handshake::Works,
-            Ok(Err(error)) => match tls::explain(&*error) {
+            Ok(Err(error)) => match program::tls::explain(&*error) {
                 Some(explanation) => Handshake::Fails(explanation),
                 None => Handshake::NoAnswer(with_causes(&*error)),
             },

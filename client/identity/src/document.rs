@@ -1,8 +1,8 @@
 //! The parser of identity documents, for all commands and the gateway. The Java library has the same rules, and
 //! `tests/vectors/documents.tsv` holds both to the same answers. `docs/persons.md` describes them.
 
-use i18n::tr;
-use runtime::text::is_blank;
+use program::text::is_blank;
+use program::tr;
 use std::fmt;
 use std::ops::RangeInclusive;
 use time::{Date, Month};

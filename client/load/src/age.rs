@@ -8,7 +8,7 @@ use client::v1::{ExportTable, ReportExport};
 use client::{Outcome, Reason};
 use ledger::level;
 use ledger::limits::MAX_EXPORT_AGE_MS;
-use runtime::{CliError, Exit};
+use program::{CliError, Exit};
 use std::time::{Duration, SystemTime};
 
 /// The length of the digest of a file, in hexadecimal digits.

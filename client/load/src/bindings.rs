@@ -7,7 +7,7 @@ use crate::table::Rows;
 use client::v1::hint;
 use client::v1::transaction::Call;
 use client::{Kinship, Reason, Refused, v1};
-use runtime::CliError;
+use program::CliError;
 use spreadsheet::Kind;
 use spreadsheet::text::parse_exported_day;
 use spreadsheet::yuan;
@@ -103,7 +103,7 @@ impl LoadRow for BindingRow {
         {
             let message =
                 tr!("this certificate may not fund quotas, because only a system can vouch for frozen money");
-            return Err(CliError::new(runtime::Exit::NotAllowed, message)
+            return Err(CliError::new(program::Exit::NotAllowed, message)
                 .next(tr!("run the same command with the certificate loader/{}", agency.scope.province())));
         }
         let mut verdicts = run_concurrently(rows.iter().map(|row| row.rejection(agency))).await?;

@@ -8,7 +8,7 @@ use crate::table::{Rows, Table};
 use crate::update::read_area;
 use client::v1::transaction::Call;
 use client::{Reason, v1};
-use runtime::CliError;
+use program::CliError;
 use spreadsheet::Kind;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow::{self, Break, Continue};
@@ -185,7 +185,7 @@ async fn check_stops(agency: &Agency, table: &Table) -> Result<(), CliError> {
 /// The registered area with this code, or else the city that has this district.
 async fn area_of(agency: &Agency, place: &str) -> Result<Option<v1::Area>, CliError> {
     let province = place[..2].parse().ok().filter(|code| MUNICIPALITIES.contains(code));
-    let municipality = province.and_then(provinces::province).map(|province| province.area);
+    let municipality = province.and_then(proto::provinces::province).map(|province| province.area);
     for code in [place, &format!("{}00", &place[..4])].into_iter().chain(municipality) {
         if let Some(area) = optional(agency.reader().area(code).await)? {
             return Ok(Some(area));

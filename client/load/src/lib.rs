@@ -25,7 +25,7 @@
 
 // Every module uses `tr!`.
 #[macro_use]
-extern crate i18n;
+extern crate program;
 
 mod age;
 mod agency;
@@ -59,8 +59,8 @@ pub use table::{Rows, Table, TableOptions};
 
 use age::Export;
 use identity::PersonKey;
+use program::{CliError, Exit};
 use progress::{LoadHeader, LoadProgress};
-use runtime::{CliError, Exit};
 use std::path::{Path, PathBuf};
 
 /// The choices for a load.

@@ -5,7 +5,7 @@ use crate::observer::Observer;
 use crate::table::rounding::{DocumentTally, parse_document};
 use crate::table::{Rows, Table, TableOptions};
 use identity::{DocumentFault, IdentityDocument, OddNumbers};
-use runtime::CliError;
+use program::CliError;
 use spreadsheet::sheet::{Column, ColumnType};
 use spreadsheet::text::{is_blank, read_to_string, to_half_width};
 use spreadsheet::{Input, has_header, read_error, sheet_names, strip_protection};

@@ -8,7 +8,7 @@ use crate::update::Facts;
 use client::v1::transaction::Call;
 use client::{Insurance, InsuranceStatus as Status, Outcome, Reason, v1};
 use ledger::rules::insurer::Present;
-use runtime::CliError;
+use program::CliError;
 use spreadsheet::Kind;
 use std::time::UNIX_EPOCH;
 use uuid::Uuid;

@@ -3,7 +3,7 @@
 use crate::agency::Agency;
 use crate::table::{Rows, Table};
 use client::v1::ExportTable;
-use runtime::CliError;
+use program::CliError;
 use serde::{Deserialize, Serialize};
 use spreadsheet::Kind;
 

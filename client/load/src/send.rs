@@ -6,7 +6,7 @@ use crate::progress::{FinishedBatch, LoadProgress};
 use crate::row::{LoadRow, Verdict};
 use crate::table::Table;
 use futures::{StreamExt, stream};
-use runtime::CliError;
+use program::CliError;
 use std::collections::{HashSet, VecDeque};
 use std::pin::pin;
 use tokio::sync::mpsc;

@@ -1,9 +1,9 @@
 //! An external merge sort, for more rows than memory holds. Sorted runs go to unlinked files, which vanish with the
 //! process.
 
-use files::{folder_of, io_error};
 use ledger::codec;
-use runtime::CliError;
+use program::CliError;
+use program::files::{folder_of, io_error};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::cmp::Reverse;

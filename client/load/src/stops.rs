@@ -1,7 +1,7 @@
 //! Asks for a confirmation before one file takes the aid from many persons or institutions. A wrong column looks like that.
 
 use crate::table::Table;
-use runtime::{CliError, Exit};
+use program::{CliError, Exit};
 
 /// The number that any file may stop.
 const MIN_LIMIT: u64 = 10;

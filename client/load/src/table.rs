@@ -14,7 +14,7 @@ use crate::kinds::COMMON;
 use crate::observer::Observer;
 use first_pass::Findings;
 use identity::{OddNumbers, PersonKey};
-use runtime::{CliError, Exit};
+use program::{CliError, Exit};
 use spreadsheet::sheet::Column;
 use spreadsheet::{Input, Kind, TableReader, read_error, yuan};
 use std::io;
@@ -147,7 +147,7 @@ impl Table {
 
     /// The hash of its bytes.
     pub(crate) fn hash(&self) -> Result<blake3::Hash, CliError> {
-        files::hash(self.input.file()).map_err(|error| self.read_error(error.to_string()))
+        program::files::hash(self.input.file()).map_err(|error| self.read_error(error.to_string()))
     }
 
     /// Fails if somebody has written to the file since it was opened.

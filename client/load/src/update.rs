@@ -29,7 +29,7 @@ use crate::sorter::ExternalSorter;
 use crate::stops::Stops;
 use crate::table::Table;
 use client::v1::ExportTable;
-use runtime::CliError;
+use program::CliError;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

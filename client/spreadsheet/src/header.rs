@@ -4,7 +4,7 @@ use crate::cell::RawCell;
 use crate::kind::{Column, Kind, Naming};
 use crate::workbook::Workbook;
 use csv::StringRecord;
-use i18n::is_chinese;
+use program::i18n::is_chinese;
 use std::io::Read;
 
 /// The length of the part of a file in which the header must lie.

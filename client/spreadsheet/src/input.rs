@@ -1,6 +1,6 @@
 //! A file that can be read several times, also if it has come through a pipe.
 
-use runtime::CliError;
+use program::CliError;
 use std::fs::File;
 use std::io::{self, BufReader, Read, Seek};
 use std::os::unix::fs::FileExt;

@@ -27,7 +27,7 @@
 
 // Every module uses `tr!`.
 #[macro_use]
-extern crate i18n;
+extern crate program;
 
 mod cell;
 mod continuation;

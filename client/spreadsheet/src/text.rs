@@ -1,12 +1,12 @@
 //! Parses days, times, months and bilingual words, however people have typed them.
 //!
-//! The decoding of files and characters comes from [`runtime::text`], and is exported here as well.
+//! The decoding of files and characters comes from [`program::text`], and is exported here as well.
 
 use jiff::Timestamp;
 use jiff::civil::{Date, DateTime};
 use jiff::fmt::temporal::Pieces;
 use jiff::tz::{self, Offset};
-pub use runtime::text::{TextReader, detect_encoding, is_blank, read_to_string, to_half_width};
+pub use program::text::{TextReader, detect_encoding, is_blank, read_to_string, to_half_width};
 
 /// The offset of the times that have none.
 pub const BEIJING: Offset = tz::offset(8);

@@ -1,7 +1,7 @@
 //! Turns the failures of rust_xlsxwriter into errors. It keeps the rows of a large sheet in a temporary file, and panics
 //! if it cannot write that file, for example on a full disk.
 
-use runtime::CliError;
+use program::CliError;
 use rust_xlsxwriter::XlsxError;
 use std::io;
 use std::panic::{self, AssertUnwindSafe, PanicHookInfo};
@@ -21,7 +21,7 @@ pub fn catch_workbook_errors<T>(
             None => panic::resume_unwind(panic),
         },
     };
-    Err(files::write_error(path, &error))
+    Err(program::files::write_error(path, &error))
 }
 
 /// True for a panic that [`catch_workbook_errors`] returns as an error. A panic hook should not print it.

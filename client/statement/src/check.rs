@@ -5,7 +5,7 @@ use crate::data::{ClosedMonth, LocalTime, Parties, Span, StatementData, Turnover
 use crate::details::MovementTotals;
 use crate::summary::AreaPair;
 use crate::words;
-use files::WrittenFile;
+use program::files::WrittenFile;
 use spreadsheet::sheet::{Cell, Column, ColumnType, Sheet, column, text};
 use spreadsheet::yuan;
 use std::collections::BTreeMap;

@@ -25,7 +25,7 @@
 
 // Every module uses `tr!`.
 #[macro_use]
-extern crate i18n;
+extern crate program;
 
 pub mod check;
 pub mod data;
@@ -50,9 +50,9 @@ use crate::columns::DETAILS;
 use check::CheckItem;
 use data::{CrossBorder, StatementData};
 use details::MovementTotals;
-use files::{Draft, MovedFile, WrittenFile, io_error};
 use ledger::query::movements::Movement;
-use runtime::CliError;
+use program::CliError;
+use program::files::{Draft, MovedFile, WrittenFile, io_error};
 use spreadsheet::sheet::{CsvWriter, Sheet};
 use spreadsheet::xlsx_errors::catch_workbook_errors;
 use spreadsheet::{Input, Kind, TableReader};
@@ -161,7 +161,7 @@ impl StatementWriter {
         files.sort_by_key(|file| payees.as_ref().is_some_and(|payees| payees.name == file.name));
         let manifest = format!(".{}.sha256", data.file_stem());
         let drafts = payees.into_iter().chain([summary, provinces, check, details, workbook]).collect();
-        let moved_aside = files::publish(&dir, &manifest, drafts)?;
+        let moved_aside = program::files::publish(&dir, &manifest, drafts)?;
 
         let mut across = CrossBorder::default();
         let mut inside = 0;

@@ -2,8 +2,8 @@
 
 use crate::forms::Form;
 use crate::workbook;
-use files::io_error;
-use runtime::CliError;
+use program::CliError;
+use program::files::io_error;
 use spreadsheet::sheet::{Cell, Column, CsvWriter, Sheet};
 use spreadsheet::xlsx_errors::catch_workbook_errors;
 use std::fs::File;
@@ -28,7 +28,13 @@ impl List {
     pub fn write_workbook(&self, path: &Path, rows: impl Iterator<Item = Vec<Cell>>) -> Result<(), CliError> {
         let form = Form::new(self.title, Sheet { name: self.title, columns: self.columns, rows: Vec::new() });
         catch_workbook_errors(path, || {
-            workbook::write_list(File::create(path)?, files::folder_of(path), &self.subject, &form, rows)
+            workbook::write_list(
+                File::create(path)?,
+                program::files::folder_of(path),
+                &self.subject,
+                &form,
+                rows,
+            )
         })
     }
 

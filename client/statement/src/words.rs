@@ -96,7 +96,7 @@ pub fn parse<T: Copy>(text: &str, values: &[T], word: impl Fn(T) -> &'static str
 
 /// A province's Chinese name.
 pub fn province(province: Province) -> &'static str {
-    provinces::province(u64::from(province.code())).map_or("", |known| known.zh)
+    proto::provinces::province(u64::from(province.code())).map_or("", |known| known.zh)
 }
 
 /// A province's full name, as forms have it: `广东省`.
@@ -128,7 +128,7 @@ pub fn full_area(area: Area) -> String {
 
 /// The name of an area, if it is in the list of areas.
 pub fn area(area: Area) -> &'static str {
-    provinces::area_name(&area.to_string()).unwrap_or("未列名 unlisted")
+    proto::provinces::area_name(&area.to_string()).unwrap_or("未列名 unlisted")
 }
 
 #[cfg(test)]

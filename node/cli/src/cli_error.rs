@@ -1,12 +1,12 @@
 //! Converts the errors of the node's libraries to errors for the user. [`CliError`] itself is shared with the bridge, which
 //! does not know these libraries, so the conversions are functions.
 
+pub use crate::fault::{OfflineError, from_fault};
 pub use node::wire::json::nearest;
-pub use operator::fault::{OfflineError, from_fault};
-pub use runtime::{CliError, Exit, describe_client_error, exit_of};
+pub use program::{CliError, Exit, describe_client_error, exit_of};
 
-use i18n::relayed::ISSUE;
 use node::trust::issue::IssueError;
+use program::i18n::relayed::ISSUE;
 
 /// The error for a certificate that cannot be requested, issued or revoked.
 pub fn from_issue(error: IssueError) -> CliError {

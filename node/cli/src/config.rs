@@ -9,14 +9,14 @@ mod file;
 pub mod keys;
 mod memory;
 
-pub use runtime::settings::value;
+pub use program::settings::value;
 
 use crate::cli_error::{CliError, nearest};
-use i18n::chinese;
 use keys::{KEYS, Key, ValueKind};
-use provinces::province;
-use runtime::log::{LogFormat, parse_filter};
-use runtime::settings::invalid_value;
+use program::i18n::chinese;
+use program::log::{LogFormat, parse_filter};
+use program::settings::invalid_value;
+use proto::provinces::province;
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::fmt;

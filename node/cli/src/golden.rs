@@ -41,7 +41,7 @@ pub fn fuzz_reader(
 /// Lets a command read a file with these bytes. An error is its cause.
 pub fn with_file<T>(
     bytes: &[u8],
-    read: impl FnOnce(&Path) -> Result<T, runtime::CliError>,
+    read: impl FnOnce(&Path) -> Result<T, program::CliError>,
 ) -> Result<T, String> {
     let file = tempfile::NamedTempFile::new().expect("a file");
     std::fs::write(file.path(), bytes).expect("written");

@@ -5,20 +5,25 @@
 /// The standard library's macro of this name panics if the reader of stderr has exited, and blocks
 /// if the reader hangs. Neither may stop a node, or a command that has done its work.
 macro_rules! eprintln {
-    ($($text:tt)*) => { ::runtime::log::write_line(&format!($($text)*)) };
+    ($($text:tt)*) => { program::log::write_line(&format!($($text)*)) };
 }
 
 // Every module uses `tr!`.
 #[macro_use]
-extern crate i18n;
+extern crate program;
 
+mod audit_report;
+mod backup;
 mod bench;
 mod cli;
 mod cli_error;
 mod config;
+mod connect;
 mod demo;
+mod fault;
 #[cfg(test)]
 mod golden;
+mod json;
 mod log_filter;
 mod person_key;
 mod platform;
@@ -27,12 +32,14 @@ mod progress;
 mod published_names;
 mod remote;
 mod scheme;
+mod show;
+mod temp_dir;
 #[cfg(test)]
 mod texts;
 mod version;
 
 use cli_error::{CliError, Exit};
-use runtime::log;
+use program::log;
 use spreadsheet::xlsx_errors::is_workbook_write_panic;
 use std::io;
 use std::panic::{self, AssertUnwindSafe, PanicHookInfo};

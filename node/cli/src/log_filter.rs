@@ -1,8 +1,8 @@
 //! Turns the setting `log.level` into the filter of a node or a gateway.
 
-use runtime::CliError;
-use runtime::log::{Targets, parse_filter};
-use runtime::settings::invalid_value;
+use program::CliError;
+use program::log::{Targets, parse_filter};
+use program::settings::invalid_value;
 
 /// Parses `log.level`. Chatty libraries stay quiet unless it names them.
 pub fn parse(level: &str) -> Result<Targets, CliError> {

@@ -1,9 +1,9 @@
 //! The file with the pseudonymisation key.
 
 use crate::cli_error::CliError;
+use crate::show;
 use client::{Client, Keeper};
 use gateway::{OddNumbers, PersonKey};
-use operator::show;
 use spreadsheet::read_error;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Write};
@@ -73,7 +73,7 @@ pub async fn read_first_key(path: &Path, client: &Client) -> Result<PersonKey, C
 }
 
 async fn has_persons(client: &Client) -> Result<bool, CliError> {
-    for province in provinces::PROVINCES {
+    for province in proto::provinces::PROVINCES {
         if client.account_totals(Keeper::Province(province.code.to_string())).await?.value.insured > 0 {
             return Ok(true);
         }
@@ -114,7 +114,7 @@ pub struct KeyFile {
 
 /// Reads a key, however safe it is. A byte order mark and white space around it are no part of it.
 pub fn read(path: &Path) -> Result<KeyFile, String> {
-    let text = runtime::text::read_unicode(path).map_err(|error| error.to_string())?;
+    let text = program::text::read_unicode(path).map_err(|error| error.to_string())?;
     let text = text.trim();
     if text.is_empty() {
         return Err(tr!("it is empty"));

@@ -1,8 +1,8 @@
 //! Shows how far a pass over the rows of a file has come.
 
+use crate::show::{self, progress_bar};
 use indicatif::ProgressBar;
 use load::{Observer, PassProgress};
-use operator::show::{self, progress_bar};
 use std::time::{Duration, Instant};
 
 /// The interval between two lines of progress, where there is no terminal for a bar.

@@ -3,9 +3,9 @@
 use crate::cli;
 use crate::config::keys::KEYS;
 use clap::Command;
-use i18n::relayed::{self, CONNECTION, FAULT, FIELD, NOTE, STATUS};
-use i18n::{PARTS, literals, placeholders};
 use node::wire::json::POOL;
+use program::i18n::relayed::{self, CONNECTION, FAULT, FIELD, NOTE, STATUS};
+use program::i18n::{PARTS, literals, placeholders};
 use prost_reflect::{Kind, MessageDescriptor};
 use proto::v1::Reason;
 use std::collections::BTreeSet;
@@ -42,7 +42,7 @@ fn translated_sources() -> Vec<String> {
 }
 
 fn uses_language(manifest: &str) -> bool {
-    manifest.contains("\ni18n = ")
+    manifest.contains("\nprogram = ") || manifest.contains("name = \"program\"")
 }
 
 /// All Rust files of a folder of the workspace, without their tests.
@@ -219,7 +219,7 @@ fn every_text_has_its_chinese_and_the_catalogue_has_no_other() {
         .collect();
     assert!(
         missing.is_empty(),
-        "client/i18n/src/zh.toml lacks these, and the protos those that are names of fields:\n{}",
+        "client/program/src/i18n/zh.toml lacks these, and the protos those that are names of fields:\n{}",
         missing.join("\n")
     );
 
@@ -236,7 +236,11 @@ fn every_text_has_its_chinese_and_the_catalogue_has_no_other() {
     let ours = PARTS.iter().filter(|(part, _)| !FOREIGN_PARTS.contains(&part.as_str()));
     let mut unused: Vec<String> = ours.flat_map(|(_, texts)| texts.keys().cloned()).collect();
     unused.retain(|english| !wanted.contains(english) && !libraries.contains(&without_names(english)));
-    assert!(unused.is_empty(), "client/i18n/src/zh.toml has texts that nobody uses:\n{}", unused.join("\n"));
+    assert!(
+        unused.is_empty(),
+        "client/program/src/i18n/zh.toml has texts that nobody uses:\n{}",
+        unused.join("\n")
+    );
 }
 
 /// Fills the values of a template in, as the program might.
@@ -277,7 +281,7 @@ fn no_english_stands_inside_a_chinese_sentence() {
             text.match_indices('"').filter_map(|(offset, _)| leading_string(&text[offset..])).filter(is_text);
         for text in strings.map(|text| with_sample_values(&text)) {
             let sources = [CONNECTION, FAULT, FIELD, NOTE, STATUS];
-            let translations = sources.map(|source| i18n::in_chinese(|| source.translate(&text)));
+            let translations = sources.map(|source| program::i18n::in_chinese(|| source.translate(&text)));
             mixed.extend(translations.into_iter().filter(|text| is_mixed(text)));
         }
     }
@@ -299,7 +303,7 @@ fn one_thing_has_one_word() {
     let (_, list) = handbook.split_once("## 用语").expect("the list of terms");
     let mut texts = vec![read(Path::new("README.zh.md"))];
     let folders = "docs docs/zh proto/gongji/v1 client/web client/web/desk node/src/console \
-        node/cli/src/demo/page client/i18n/src";
+        node/cli/src/demo/page client/program/src/i18n";
     for folder in folders.split(' ') {
         let files =
             fs::read_dir(root.join(folder)).expect("a folder").map(|file| file.expect("a file").path());
@@ -364,11 +368,12 @@ fn every_problem_of_a_field_can_be_shown_in_chinese() {
     }
     assert!(problems.len() > 30, "{problems:?}");
     problems.retain(|text| {
-        i18n::in_chinese(|| {
-            i18n::chinese(text).is_none() && !FIELD.translate(&with_sample_values(text)).contains(is_chinese)
+        program::i18n::in_chinese(|| {
+            program::i18n::chinese(text).is_none()
+                && !FIELD.translate(&with_sample_values(text)).contains(is_chinese)
         })
     });
-    assert!(problems.is_empty(), "client/i18n/src/zh.toml lacks these: {problems:#?}");
+    assert!(problems.is_empty(), "client/program/src/i18n/zh.toml lacks these: {problems:#?}");
 }
 
 #[test]
@@ -389,8 +394,13 @@ fn every_message_of_a_node_can_be_shown_in_chinese() {
         );
     }
     assert!(messages.len() > 15, "{messages:?}");
-    messages.retain(|text| i18n::in_chinese(|| STATUS.within(text).or_else(|| FIELD.within(text))).is_none());
-    assert!(messages.is_empty(), "the part [message] of client/i18n/src/zh.toml lacks these: {messages:#?}");
+    messages.retain(|text| {
+        program::i18n::in_chinese(|| STATUS.within(text).or_else(|| FIELD.within(text))).is_none()
+    });
+    assert!(
+        messages.is_empty(),
+        "the part [message] of client/program/src/i18n/zh.toml lacks these: {messages:#?}"
+    );
 }
 
 #[test]

@@ -80,12 +80,14 @@ pub(crate) async fn serve(
         routes = routes.route("/drill", get(async || StatusCode::NO_CONTENT).post(start));
     }
     let routes = routes
-        .fallback(async move |request: Request| pages::serve_file(files.as_deref(), "index.html", &request))
-        .layer(middleware::from_fn(pages::compress_status))
+        .fallback(async move |request: Request| {
+            program::pages::serve_file(files.as_deref(), "index.html", &request)
+        })
+        .layer(middleware::from_fn(program::pages::compress_status))
         .layer(middleware::map_request(move |request| {
             std::future::ready(authenticate(&for_cookies, request))
         }))
-        .layer(middleware::map_response(pages::with_security_headers));
+        .layer(middleware::map_response(program::pages::with_security_headers));
     listener::serve(routes, connections, WINDOW_BYTES, services.response_budgets(), stop).await;
 }
 

@@ -11,6 +11,7 @@ pub mod checked;
 pub mod counted;
 pub mod defaults;
 pub mod encoded;
+pub mod provinces;
 pub mod reference;
 pub mod status;
 

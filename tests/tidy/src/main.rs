@@ -4,7 +4,7 @@ mod imports;
 mod outcomes;
 
 use imports::Module;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -50,7 +50,8 @@ fn code(line: &str) -> &str {
 
 /// Source files of the node and of its program whose code contains a word.
 fn sources_naming(word: &str) -> Vec<String> {
-    let crates = "backup cli client/files client/load node/operator client/provinces client/spreadsheet client/statement node node/host node/state node/wire";
+    let crates =
+        "client/load client/spreadsheet client/statement node node/cli node/host node/state node/wire";
     crates.split(' ').flat_map(|folder| naming(&format!("{folder}/src"), word)).collect()
 }
 
@@ -105,10 +106,7 @@ fn the_contract_depends_on_data_crates_only() {
 #[test]
 fn each_external_crate_is_used_in_one_place() {
     assert_eq!(sources_naming("sled::"), ["node/state/src/store.rs"]);
-    assert_eq!(
-        ["backup", "cli", "lib", "node"].map(|folder| naming(folder, "bincode::")).concat(),
-        ["node/tables/src/codec.rs"]
-    );
+    assert_eq!(naming("node", "bincode::"), ["node/tables/src/codec.rs"]);
     // The tests of the second file sign lists as other programs do.
     assert_eq!(sources_naming("rcgen::"), ["node/src/trust/issue.rs", "node/src/trust/revocation_set.rs"]);
     assert_eq!(sources_naming("rustls::"), ["node/src/listener/connection.rs", "node/src/listener/tls.rs"]);
@@ -123,19 +121,50 @@ fn each_external_crate_is_used_in_one_place() {
 }
 
 #[test]
+fn the_top_level_has_six_folders() {
+    let listed = Command::new("git").args(["ls-files"]).current_dir(root()).output().expect("git runs");
+    let listed = String::from_utf8_lossy(&listed.stdout);
+    let folders = listed.lines().filter_map(|path| Some(path.split_once('/')?.0));
+    let allowed = ["client", "docs", "node", "proto", "scripts", "tests"];
+    let others: BTreeSet<&str> =
+        folders.filter(|name| !name.starts_with('.') && !allowed.contains(name)).collect();
+    assert!(others.is_empty(), "{others:?}");
+}
+
+#[test]
+fn imports_run_from_node_to_client_to_proto() {
+    // ARCHITECTURE.md has the reasons.
+    let is_exception = |from: &str, to: &str| {
+        ["client/desk", "client/load", "client/statement"].contains(&from)
+            && ["node/ledger", "node/wire"].contains(&to)
+    };
+    let layer =
+        |folder: &str| ["proto", "client", "node", "tests"].iter().position(|top| folder.starts_with(top));
+    let workspace = read(&root().join("Cargo.toml"));
+    let folder_of = |name: &str| {
+        let line = workspace.lines().find(|line| line.starts_with(&format!("{name} = ")))?;
+        line.split("path = \"").nth(1)?.split('"').next()
+    };
+    let mut checked = 0;
+    for from in source_folders() {
+        let from = from.trim_end_matches("/src");
+        for to in dependencies(&format!("{from}/Cargo.toml")).iter().filter_map(|name| folder_of(name)) {
+            assert!(layer(to) <= layer(from) || is_exception(from, to), "{from} must not import {to}");
+            checked += 1;
+        }
+    }
+    assert!(checked > 50, "only {checked} imports were found");
+}
+
+#[test]
 fn crates_know_only_what_lies_below_them() {
-    let knows = |manifest: &str, name: &str| dependencies(manifest).iter().any(|found| found == name);
-    assert!(!knows("proto/rust/Cargo.toml", "ledger"), "proto must not know the ledger");
-    assert!(!knows("node/ledger/Cargo.toml", "proto"), "the ledger must not know proto");
-    assert!(!knows("client/rust/Cargo.toml", "ledger"), "an SDK must not change because a rule did");
-    assert!(!knows("client/rust/Cargo.toml", "node"), "the client must not know the node");
-    assert!(!knows("client/spreadsheet/Cargo.toml", "wire"), "spreadsheets must not know the contract");
-    assert!(!knows("node/Cargo.toml", "clap"), "the library must not know the command line");
-    for folder in
-        source_folders().iter().filter(|folder| folder.starts_with("lib/") || folder.starts_with("node/"))
-    {
-        for program in ["bridge", "desk", "gateway", "gongji"] {
-            assert!(!knows(&format!("{folder}/../Cargo.toml"), program), "{folder} must not know {program}");
+    let knows =
+        |folder: &str, name: &str| dependencies(&format!("{folder}/Cargo.toml")).contains(&name.into());
+    assert!(!knows("node/ledger", "proto"), "the ledger must not know proto");
+    assert!(!knows("node", "clap"), "the library must not know the command line");
+    for folder in source_folders().iter().map(|folder| folder.trim_end_matches("/src")) {
+        for name in ["bridge", "desk", "gateway"] {
+            assert!(folder == "node/cli" || !knows(folder, name), "{folder} must not know {name}");
         }
     }
 }
@@ -338,7 +367,7 @@ fn anchors(document: &Path) -> Vec<String> {
 
 #[test]
 fn help_errors_and_the_api_use_the_terms_of_the_manual() {
-    let texts = ["docs/openapi.json", "client/i18n/src/zh.toml"].map(|path| root().join(path));
+    let texts = ["docs/openapi.json", "client/program/src/i18n/zh.toml"].map(|path| root().join(path));
     for path in files("docs", "md").iter().chain(&texts) {
         let words = read(path).to_lowercase().replace(['.', ',', '\''], " ");
         for term in [

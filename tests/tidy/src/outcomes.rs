@@ -22,8 +22,9 @@ fn knows(file: &Path, outcome: &str) -> bool {
 
 #[test]
 fn every_client_knows_every_outcome() {
-    let with_batches = ["client/rust/src/outcome.rs", "node/cli/src/cli/submit/results.rs", "client/web/desk/steps.js"]
-        .map(|path| root().join(path));
+    let with_batches =
+        ["client/rust/src/outcome.rs", "node/cli/src/cli/submit/results.rs", "client/web/desk/steps.js"]
+            .map(|path| root().join(path));
     let mut without_batches: Vec<PathBuf> =
         ["cs", "java", "pas", "py", "sh"].iter().flat_map(|ending| files("client/other", ending)).collect();
     without_batches

@@ -6,7 +6,7 @@ use super::store::{Adjustment, Scan, Store};
 use super::survey::{Reading, read_accounts};
 use crate::error::{BridgeError, Exit, Result};
 use futures::StreamExt;
-use i18n::message;
+use program::message;
 use proto::amount::format_signed;
 
 /// What a take-over does if it would change balances in the book.

@@ -13,12 +13,13 @@ use hyper::header::{ACCEPT, CONTENT_TYPE, USER_AGENT};
 use hyper::{Request, Response, StatusCode};
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
-use i18n::{Message, message};
+use program::i18n::Message;
+use program::message;
+use program::tls::{Connector, Identity};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::sync::Arc;
 use std::time::Duration;
-use tls::{Connector, Identity};
 use tokio_rustls::TlsConnector;
 
 /// The limit of an answer.
@@ -229,7 +230,7 @@ fn read_certificates(settings: &BookSettings) -> Result<Option<TlsConnector>> {
     let Some(ca_file) = &settings.ca_file else { return Ok(None) };
     let files = settings.cert_file.as_deref().zip(settings.key_file.as_deref());
     let identity = files.map(|(cert_file, key_file)| Identity { cert_file, key_file });
-    let config = tls::client_config(ca_file, identity).map_err(invalid_setting)?;
+    let config = program::tls::client_config(ca_file, identity).map_err(invalid_setting)?;
     Ok(Some(Arc::new(config).into()))
 }
 
@@ -289,7 +290,7 @@ impl Book {
         }
         let request = request.body(Full::from(body)).expect("the address and the area were checked");
         let response = self.client.request(request).await;
-        response.map_err(|error| tls::explain(&error).unwrap_or_else(|| with_causes(&error).into()))
+        response.map_err(|error| program::tls::explain(&error).unwrap_or_else(|| with_causes(&error).into()))
     }
 
     async fn exchange(&self, call: &Call) -> std::result::Result<Answer, Message> {

@@ -15,7 +15,7 @@ use crate::keeping::{
 };
 use crate::request::DEBIT_WINDOW;
 use futures::{StreamExt, TryStreamExt, stream};
-use i18n::{message, tr};
+use program::{message, tr};
 use proto::amount::format_signed;
 use std::time::Duration;
 use tokio::time::sleep;

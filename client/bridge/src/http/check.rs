@@ -13,7 +13,8 @@ use crate::settings::{BookSettings, Settings};
 use client::RequestId;
 use client::v1::DeclineReason;
 use futures::future::join_all;
-use i18n::{Message, message, tr};
+use program::i18n::Message;
+use program::{message, tr};
 use proto::amount::format_signed;
 
 /// The amount that is frozen while most calls are made. It loses a fen as a floating-point number of yuan.

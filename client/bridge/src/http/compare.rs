@@ -18,7 +18,7 @@ use crate::ledger::ledger_error;
 use client::Feed;
 use client::v1::DeclineReason;
 use futures::StreamExt;
-use i18n::{message, tr};
+use program::{message, tr};
 use proto::amount::format_signed;
 use std::time::Duration;
 use tokio::time::sleep;

@@ -10,7 +10,7 @@ use crate::ledger::{Ledger, LedgerStatus, ledger_error, time_of};
 use client::FeedPage;
 use client::v1::event::Kind;
 use client::v1::{BookAccount, FeedEvent, JoinUndone, OpenApplication, PersonEnrolled, PersonMoved};
-use i18n::message;
+use program::message;
 use std::time::{Duration, Instant};
 
 /// The interval of commits while a list arrives.

@@ -6,7 +6,7 @@ use super::parties::{Obstacle, Reported};
 use super::store::{Record, Scan, Store, TakeOver};
 use crate::error::{BridgeError, Exit, Result};
 use futures::{Stream, StreamExt, stream};
-use i18n::message;
+use program::message;
 use std::pin::pin;
 use std::time::Duration;
 use tokio::time::sleep;

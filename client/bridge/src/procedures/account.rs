@@ -5,7 +5,7 @@
 use super::words::words;
 use crate::call::{Action, reason_of, reason_word};
 use client::v1::DeclineReason;
-use i18n::message;
+use program::message;
 
 words! {
     /// The reason why a call has had no answer of the book.

@@ -18,7 +18,7 @@ use crate::ledger::LedgerStatus;
 use crate::monitor::Progress;
 use crate::request::DEBIT_WINDOW;
 use futures::{StreamExt, TryStreamExt, stream};
-use i18n::{message, tr};
+use program::{message, tr};
 use tokio::time::sleep;
 
 /// A page of the persons of whom the ledger holds money.

@@ -7,7 +7,7 @@ use super::store::Batch;
 use crate::call::UNKNOWN_PERSON;
 use crate::error::{BridgeError, Exit, Result};
 use crate::settings::{DatabaseSettings, Settings};
-use i18n::{message, tr};
+use program::{message, tr};
 
 /// Lets the calls with a freed id be made. The service finds those that wait in its next round.
 pub async fn confirm_id(settings: &Settings, server: &DatabaseSettings, person: &str) -> Result<String> {

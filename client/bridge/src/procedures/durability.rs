@@ -3,7 +3,8 @@
 use super::database::Connection;
 use crate::error::{BridgeError, Exit, Result};
 use crate::settings::Dialect;
-use i18n::{Message, message};
+use program::i18n::Message;
+use program::message;
 use std::collections::BTreeMap;
 
 /// Whether a standby for which commits do not wait may replace the database. Only the operator knows that.

@@ -12,7 +12,8 @@ use crate::error::{BridgeError, Exit, Result};
 use crate::examination::{self, AMOUNT, MIN_BALANCE, TestAccount, unsuitable_account};
 use client::RequestId;
 use client::v1::DeclineReason;
-use i18n::{Message, message, tr};
+use program::i18n::Message;
+use program::{message, tr};
 use proto::amount::format_signed;
 
 /// The number of binary digits of the largest amount that can be measured. That is more than a million yuan.

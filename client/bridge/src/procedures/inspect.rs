@@ -14,7 +14,7 @@ use crate::error::{BridgeError, Exit, Result, unreadable};
 use crate::examination::{TestAccount, conclude};
 use crate::ledger::{check_ledger, ledger_error};
 use crate::settings::{DatabaseSettings, Dialect, Settings};
-use i18n::{message, tr};
+use program::{message, tr};
 use std::fs::{self, File};
 use std::io::{BufWriter, Write};
 use std::os::unix::fs::OpenOptionsExt;

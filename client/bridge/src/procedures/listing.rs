@@ -14,7 +14,7 @@ use crate::error::{BridgeError, Exit, Result, unreadable};
 use crate::ledger::{Ledger, LedgerStatus, ledger_error};
 use client::v1::{BookAccount, DebitAccount, DebitReason, FreedId};
 use client::{BookAccounts, RequestId};
-use i18n::message;
+use program::message;
 use std::collections::BTreeMap;
 use std::time::SystemTime;
 

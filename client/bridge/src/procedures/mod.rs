@@ -45,7 +45,7 @@ use crate::settings::{DatabaseSettings, Settings};
 use changeover::StartingPoint;
 use database::Connection;
 use durability::Failover;
-use i18n::{message, tr};
+use program::{message, tr};
 use std::time::Duration;
 
 /// The timeout of the statements of `init`, which may index and fill large tables.

@@ -13,7 +13,7 @@ use crate::error::{BridgeError, Exit, Result, unreadable};
 use crate::ledger::{Ledger, LedgerStatus, ledger_error};
 use client::Error;
 use client::v1::event::Kind;
-use i18n::message;
+use program::message;
 use std::time::Duration;
 use tokio::time::timeout;
 

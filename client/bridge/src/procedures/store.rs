@@ -7,7 +7,7 @@ use super::plan::{Application, Plan, Share, Stage};
 use crate::call::{Action, fen, reason_of, reason_word};
 use crate::error::{BridgeError, Exit, Result, unreadable};
 use client::v1::FeedEvent;
-use i18n::message;
+use program::message;
 use prost_reflect::{DescriptorPool, DynamicMessage, MessageDescriptor, SerializeOptions};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};

@@ -2,8 +2,8 @@
 
 use super::TIMEOUT_RANGE;
 use hyper::Uri;
-use i18n::tr;
-use runtime::settings::value;
+use program::settings::value;
+use program::tr;
 use serde::Deserialize;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;

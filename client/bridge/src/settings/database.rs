@@ -2,8 +2,8 @@
 
 use super::{DEFAULT_TIMEOUT, invalid_setting, read_text};
 use crate::error::{BridgeError, Exit, Result};
-use i18n::message;
-use runtime::settings::value;
+use program::message;
+use program::settings::value;
 use serde::Deserialize;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;

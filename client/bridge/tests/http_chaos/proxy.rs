@@ -112,14 +112,14 @@ struct Plan {
 }
 
 struct Relay {
-    client: Client<tls::Connector, Full<Bytes>>,
+    client: Client<program::tls::Connector, Full<Bytes>>,
     book_url: String,
     plan: Mutex<Plan>,
     seen: Mutex<Seen>,
 }
 
-fn client(book: &ExampleBook, certificate: Option<&str>) -> Client<tls::Connector, Full<Bytes>> {
-    let connector = tls::Connector::new(Some(Arc::new(book.client_tls(certificate)).into()));
+fn client(book: &ExampleBook, certificate: Option<&str>) -> Client<program::tls::Connector, Full<Bytes>> {
+    let connector = program::tls::Connector::new(Some(Arc::new(book.client_tls(certificate)).into()));
     Client::builder(TokioExecutor::new()).build(connector)
 }
 

@@ -8,7 +8,7 @@ use axum::extract::{FromRequest, Request, State};
 use axum::http::{HeaderValue, Method, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
-use i18n::tr;
+use program::tr;
 use rustls::pki_types::CertificateDer;
 use serde::de::DeserializeOwned;
 use std::net::IpAddr;

@@ -12,7 +12,7 @@ use crate::workflow::Command;
 use axum::Extension;
 use axum::extract::{Path, RawQuery, State};
 use axum::response::Response;
-use i18n::tr;
+use program::tr;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::sync::Arc;

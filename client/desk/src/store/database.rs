@@ -1,6 +1,6 @@
 //! Opens or creates the store's database, and tells a lost one from a new one.
 
-use i18n::tr;
+use program::tr;
 use redb::{Database, DatabaseError, StorageError};
 use std::fmt;
 use std::fs::{self, OpenOptions};

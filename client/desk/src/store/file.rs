@@ -97,10 +97,10 @@ impl ItemFile {
         if let Some(owner) = transaction.open_table(OWNER)?.insert((), (FORMAT, office))? {
             let (format, owner) = owner.value();
             if format > FORMAT {
-                return Err(i18n::tr!("a later version of the program has written it").into());
+                return Err(program::tr!("a later version of the program has written it").into());
             }
             if owner != office {
-                return Err(i18n::tr!("it has the items of the office {owner}", owner).into());
+                return Err(program::tr!("it has the items of the office {owner}", owner).into());
             }
             if format < 2 {
                 transaction.delete_table(BY_TERM)?;

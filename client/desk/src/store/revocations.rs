@@ -3,10 +3,10 @@
 //! A revocation is for good. A hold ends when its authority issues a later list without it.
 
 use super::database::FileResult;
+use program::tls::RevocationList;
 use redb::{ReadableTable, TableDefinition, WriteTransaction};
 use std::collections::BTreeMap;
 use std::time::{SystemTime, UNIX_EPOCH};
-use tls::RevocationList;
 
 /// For the issuer and the serial number of each certificate, the earliest time of a list that lifts the entry.
 const REVOCATIONS: TableDefinition<&[u8], i64> = TableDefinition::new("revocations");

@@ -5,7 +5,7 @@ use super::rows::Repeat;
 use super::{Rows, Table};
 use crate::observer::Observer;
 use crate::sorter::ExternalSorter;
-use runtime::{CliError, Exit};
+use program::{CliError, Exit};
 use serde::{Deserialize, Serialize};
 use std::collections::HashMap;
 use std::time::{Duration, SystemTime};

@@ -5,7 +5,7 @@ use super::rounding::{self, ZeroTally};
 use crate::kinds::{BENEFICIARY, COMMON, DONOR, PERSON, PersonColumns};
 use identity::{DocumentFault, IdentityDocument, OddNumbers};
 use ledger::Fen;
-use runtime::CliError;
+use program::CliError;
 use spreadsheet::TableReader;
 use spreadsheet::sheet::{Column, ColumnType};
 use spreadsheet::text::parse_time;

@@ -12,7 +12,7 @@ use crate::kinds::PERSON;
 use crate::sorter::ExternalSorter;
 use futures::{StreamExt, TryStreamExt, stream};
 use ledger::level;
-use runtime::{CliError, Exit};
+use program::{CliError, Exit};
 use std::collections::{BTreeSet, HashMap};
 use std::pin::pin;
 use uuid::Uuid;

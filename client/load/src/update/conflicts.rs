@@ -9,9 +9,9 @@ use crate::output::format_time;
 use crate::sorter::ExternalSorter;
 use crate::table::{Rows, Table};
 use client::{Caller, Client, Insurance, InsuranceStatus as Status, Outcome, Prepared, v1};
-use files::{PartialFile, with_suffix, write_error};
+use program::files::{PartialFile, with_suffix, write_error};
+use program::{CliError, Exit};
 use prost_types::Timestamp;
-use runtime::{CliError, Exit};
 use serde::{Deserialize, Serialize};
 use spreadsheet::sheet::PlainCsvWriter;
 use std::path::PathBuf;
@@ -158,7 +158,7 @@ impl Arbiter {
             let is_outdated = record.as_ref().is_some_and(|record| claim.is_outdated(record));
             let Claim { line, person, facts, is_accepted, .. } = claim;
             let decision = match record.as_ref().map(|record| changes(&facts, record)) {
-                None => Decision::Rejected(i18n::reason(client::Reason::PersonUnknown).to_string()),
+                None => Decision::Rejected(program::i18n::reason(client::Reason::PersonUnknown).to_string()),
                 Some(Ok(changes)) if changes.is_empty() => Decision::Settled,
                 _ if !is_accepted => Decision::Open,
                 Some(Err(reason)) => Decision::Rejected(reason),

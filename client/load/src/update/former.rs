@@ -6,7 +6,7 @@ use crate::kinds::FORMER;
 use crate::table::Rows;
 use client::v1;
 use identity::{DocumentFault, OddNumbers};
-use runtime::CliError;
+use program::CliError;
 use serde::{Deserialize, Serialize};
 use std::cell::RefCell;
 use std::collections::HashMap;

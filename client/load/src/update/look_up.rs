@@ -12,7 +12,7 @@ use client::v1::event::Kind;
 use client::{Insurance, InsuranceStatus as Status, Outcome, Reason, v1};
 use ledger::command::InsuranceStatus;
 use ledger::level;
-use runtime::CliError;
+use program::CliError;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 

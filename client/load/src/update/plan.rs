@@ -62,7 +62,7 @@ impl Planner<'_> {
         let person = person.filter(|person| self.scope.insures(person)).map(at_offices);
         let person = person.as_ref();
         // A pool with the code of a city makes that city's former insurances look like present ones.
-        let is_city = |code: &&String| provinces::areas().any(|(area, _)| area == code.as_str());
+        let is_city = |code: &&String| proto::provinces::areas().any(|(area, _)| area == code.as_str());
         let shared_code =
             pool.filter(|pool| person.is_some_and(|person| person.area != **pool)).filter(is_city);
         let unclear =

@@ -170,7 +170,7 @@ fn parse_death_day(cell: &str) -> Option<Option<String>> {
 pub(crate) fn read_area(rows: &Rows, name: &str) -> Result<String, String> {
     let parse = |text: &str| match wire::area_from_proto("", text) {
         Ok(_) => Some(text.to_owned()),
-        Err(_) => provinces::areas()
+        Err(_) => proto::provinces::areas()
             .find(|(_, name)| *name == text.trim_end_matches('市'))
             .map(|(code, _)| code.to_owned()),
     };

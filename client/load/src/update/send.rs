@@ -6,7 +6,7 @@ use crate::agency::{Agency, describe_refusal};
 use crate::sorter::ExternalSorter;
 use client::Reason;
 use futures::{StreamExt, TryStreamExt, stream};
-use runtime::CliError;
+use program::CliError;
 use std::pin::pin;
 
 /// The number of persons in a batch.

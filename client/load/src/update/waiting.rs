@@ -8,7 +8,7 @@ use client::{Insurance, InsuranceStatus as Status};
 use ledger::Stamp;
 use ledger::rules::insurer::Present;
 use ledger::stamp::DAY_MS;
-use runtime::CliError;
+use program::CliError;
 use std::path::PathBuf;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use uuid::Uuid;
@@ -53,6 +53,9 @@ pub(super) fn write(table: &Table, mut rows: Vec<Waiting>) -> Result<Option<Path
     let line = |Waiting { line, person, until }: &Waiting| {
         format!("{line},{person},{}\n", until.map(day).unwrap_or_default())
     };
-    files::replace(&path, &format!("line,person,until\n{}", rows.iter().map(line).collect::<String>()))?;
+    program::files::replace(
+        &path,
+        &format!("line,person,until\n{}", rows.iter().map(line).collect::<String>()),
+    )?;
     Ok((!rows.is_empty()).then_some(path))
 }

@@ -121,7 +121,7 @@ fn what_cannot_be_read_is_named_with_its_place() {
     ] {
         assert_eq!(error(file), cause);
     }
-    let chinese = i18n::in_chinese(|| error("行号,金\n1-0,1\n"));
+    let chinese = program::i18n::in_chinese(|| error("行号,金\n1-0,1\n"));
     assert!(chinese.contains("缺少 金额（amount）"), "{chinese}");
     assert!(error("PK\u{3}\u{4}…").contains("damaged"));
     assert!(error("\r\n<html><table><tr><td>row").contains("web page"));

@@ -6,7 +6,7 @@ use crate::data::Parties;
 use crate::words;
 use ledger::Area;
 use ledger::state::Use;
-use runtime::CliError;
+use program::CliError;
 use spreadsheet::{TableReader, read_error};
 use std::cmp::Ordering;
 use std::path::Path;

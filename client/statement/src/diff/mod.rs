@@ -10,10 +10,10 @@ mod pairs;
 
 use crate::columns::{DETAILS, SUMMARY};
 use crate::data::{Owner, Parties};
-use files::io_error;
 use ledger::state::Use;
 use ledger::{Area, Province};
-use runtime::{CliError, Exit};
+use program::files::io_error;
+use program::{CliError, Exit};
 use spreadsheet::{Input, Kind, TableReader, has_header, yuan};
 use std::fs::{self, DirEntry, File};
 use std::path::{Path, PathBuf};

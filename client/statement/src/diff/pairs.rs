@@ -5,7 +5,7 @@ use super::{
 };
 use crate::data::Parties;
 use ledger::state::Use;
-use runtime::CliError;
+use program::CliError;
 use spreadsheet::{TableReader, read_error};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;

@@ -4,15 +4,15 @@
 mod compare;
 
 use crate::cli_error::{CliError, Exit};
+use crate::connect::{Nodes, connect};
+use crate::json;
 use crate::remote::scope::ScopeArgs;
+use crate::show::{self, Output, RowFormat};
 use anyhow::Result;
 use client::trust::Purpose;
 use client::{Client, v1};
 use comfy_table::Cell;
 use load::Scope;
-use operator::connect::{Nodes, connect};
-use operator::json;
-use operator::show::{self, Output, RowFormat};
 use serde_json::json;
 use spreadsheet::sheet::PlainCsvWriter;
 use spreadsheet::yuan;

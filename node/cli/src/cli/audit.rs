@@ -1,15 +1,15 @@
 //! `gongji audit`: checks all sums of the ledger, in a running or a stopped node.
 
 use super::block_on;
+use crate::audit_report::{audit_running, render};
 use crate::cli_error::{CliError, Exit, from_fault};
+use crate::connect::Nodes;
+use crate::show::{self, Output};
 use anyhow::Result;
-use files::other_owner;
 use indicatif::ProgressBar;
 use node::host::fault::Fault;
 use node::offline::audit::{AuditError, AuditProgress};
-use operator::audit::{audit_running, render};
-use operator::connect::Nodes;
-use operator::show::{self, Output};
+use program::files::other_owner;
 use proto::v1;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -38,7 +38,7 @@ pub fn run(args: AuditArgs) -> Result<Exit> {
     bar.finish_and_clear();
     let report = report?;
     if report.index == 0 {
-        let message = tr!("{} has no ledger to audit", provinces::node_label(report.node));
+        let message = tr!("{} has no ledger to audit", proto::provinces::node_label(report.node));
         let next = tr!("the same command for a member of the cluster");
         return Err(CliError::new(Exit::WrongCluster, message).next(next).into());
     }

@@ -1,13 +1,13 @@
 //! `gongji backup`: takes backups of the ledger, and checks them.
 
 use super::block_on;
+use crate::backup::{Choice, RunArgs};
 use crate::cli_error::{CliError, Exit};
+use crate::connect::Nodes;
+use crate::show::Output;
 use anyhow::Result;
-use backup::{Choice, RunArgs};
 use futures::TryFutureExt;
-use operator::connect::Nodes;
-use operator::show::Output;
-use runtime::require_own_disk;
+use program::require_own_disk;
 use std::path::PathBuf;
 
 /// The commands of `gongji backup`.
@@ -73,16 +73,16 @@ pub fn run(command: BackupCommand) -> Result<Exit> {
         require_own_disk(out)?;
     }
     match command {
-        BackupCommand::Run(args) => block_on(backup::run(&args).map_err(CliError::from))?,
+        BackupCommand::Run(args) => block_on(crate::backup::run(&args).map_err(CliError::from))?,
         BackupCommand::Save { nodes, out, changes } => {
-            block_on(backup::save(&nodes, &out, changes).map_err(CliError::from))?
+            block_on(crate::backup::save(&nodes, &out, changes).map_err(CliError::from))?
         }
         BackupCommand::Log { nodes, out } => {
-            block_on(backup::archive_log(&nodes, &out).map_err(CliError::from))?
+            block_on(crate::backup::archive_log(&nodes, &out).map_err(CliError::from))?
         }
-        BackupCommand::Test { out, scratch } => backup::test(&out, scratch.as_deref())?,
-        BackupCommand::Inspect { from, output } => backup::inspect(&from, output)?,
-        BackupCommand::Verify { choice, scratch } => backup::verify(&choice, scratch.as_deref())?,
+        BackupCommand::Test { out, scratch } => crate::backup::test(&out, scratch.as_deref())?,
+        BackupCommand::Inspect { from, output } => crate::backup::inspect(&from, output)?,
+        BackupCommand::Verify { choice, scratch } => crate::backup::verify(&choice, scratch.as_deref())?,
     }
     Ok(Exit::Done)
 }

@@ -3,15 +3,15 @@
 //! The ledger keeps the checklist, and the nodes refuse a report before it is done. So the command may run at any time, anywhere.
 
 use crate::cli_error::{CliError, Exit};
+use crate::connect::{Nodes, RESPONSE_TIMEOUT, connect};
 use crate::remote::scope::ScopeArgs;
+use crate::show::{self, format_stamp};
 use client::trust::Purpose;
 use client::v1::{Checklist, ExportTable, ProgramReport, ReportExport, ReportRepeated, Restore};
 use client::{Client, NotDone, Outcome};
 use ledger::query::catch_up::BILLS;
 use load::Scope;
 use node::host::clock::time_of_day;
-use operator::connect::{Nodes, RESPONSE_TIMEOUT, connect};
-use operator::show::{self, format_stamp};
 use std::path::{Path, PathBuf};
 use tokio::process::Command;
 
@@ -104,7 +104,9 @@ async fn read(client: &Client, province: &str) -> Result<(Restore, Checklist), C
 fn ensure_done(outcome: Outcome) -> Result<(), CliError> {
     match outcome.done() {
         Ok(_) => Ok(()),
-        Err(NotDone::Refused(refused)) => Err(CliError::new(Exit::Refused, i18n::reason(refused.reason))),
+        Err(NotDone::Refused(refused)) => {
+            Err(CliError::new(Exit::Refused, program::i18n::reason(refused.reason)))
+        }
         Err(_) => Err(CliError::new(Exit::Unknown, tr!("the outcome is unknown"))
             .next(tr!("run the command again: it goes on"))),
     }
@@ -139,8 +141,8 @@ async fn compare(
     scope: &Scope,
     restore: &Restore,
 ) -> Result<Option<bool>, CliError> {
-    let own =
-        std::env::current_exe().map_err(|error| files::io_error("read", Path::new("gongji"), &error))?;
+    let own = std::env::current_exe()
+        .map_err(|error| program::files::io_error("read", Path::new("gongji"), &error))?;
     let Some((book, as_of)) = args.book.as_ref().zip(args.as_of) else {
         let settings =
             args.bridge.as_deref().or(Some(Path::new(BRIDGE_SETTINGS)).filter(|usual| usual.exists()));
@@ -166,9 +168,10 @@ async fn compare(
 
 /// Runs a command, whose output the user sees.
 async fn succeeds(command: &mut Command) -> Result<bool, CliError> {
-    let status = command.args(["--lang", if i18n::is_chinese() { "zh" } else { "en" }]).status().await;
+    let status =
+        command.args(["--lang", if program::i18n::is_chinese() { "zh" } else { "en" }]).status().await;
     let program = Path::new(command.as_std().get_program());
-    Ok(status.map_err(|error| files::io_error("read", program, &error))?.success())
+    Ok(status.map_err(|error| program::files::io_error("read", program, &error))?.success())
 }
 
 /// The name of a program, with its area unless it is the province's own.

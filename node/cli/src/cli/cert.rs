@@ -3,13 +3,13 @@
 mod batch;
 
 use crate::cli_error::{CliError, Exit, from_issue};
+use crate::connect::unusable_certificates;
+use crate::show;
 use client::Keyring;
 use client::trust::{Job, Name, Office};
-use i18n::relayed::CONNECTION;
 use node::trust::issue::{self, Authority, DAY, from_now};
-use operator::connect::unusable_certificates;
-use operator::show;
-use runtime::require_owner;
+use program::i18n::relayed::CONNECTION;
+use program::require_owner;
 use rustix::fs::Mode;
 use rustix::process::umask;
 use std::path::{Path, PathBuf};
@@ -105,7 +105,7 @@ pub fn run(command: CertCommand) -> Result<Exit, CliError> {
             let path = request.with_extension("crt");
             // A certificate is public, and its holder may be another user.
             umask(Mode::WGRP | Mode::WOTH);
-            files::write(&path, &certificate)?;
+            program::files::write(&path, &certificate)?;
             show::line(path.display());
             show::line(tr!("fingerprint: {}", issue::fingerprint(&key)));
             for name in &names {

@@ -5,14 +5,14 @@ mod check;
 mod init;
 
 use crate::cli_error::{CliError, Exit};
+use crate::connect::{Connection, Nodes, RESPONSE_TIMEOUT, connect};
 use crate::remote::status;
+use crate::show::{self, Output};
 use client::Client;
 use client::trust::Purpose;
-use operator::connect::{Connection, Nodes, RESPONSE_TIMEOUT, connect};
-use operator::show::{self, Output};
+use proto::provinces::{NODE_IDS_PER_PROVINCE, node_label, province};
 use proto::v1::cluster_client::ClusterClient;
 use proto::v1::{self, Member, Reason};
-use provinces::{NODE_IDS_PER_PROVINCE, node_label, province};
 use std::time::{Duration, Instant};
 use tonic::transport::Channel;
 use tonic::{Response, Status};

@@ -1,8 +1,8 @@
 //! `gongji console`: prints a link to a node's console.
 
 use crate::cli_error::{CliError, Exit};
+use crate::connect::{Nodes, connect, host_and_port};
 use client::trust::Purpose;
-use operator::connect::{Nodes, connect, host_and_port};
 use proto::v1::OpenConsoleRequest;
 use std::net::{IpAddr, SocketAddr};
 

@@ -3,11 +3,11 @@
 mod mask;
 
 use crate::cli_error::{CliError, Exit};
+use crate::connect::{Connection, Nodes, connect, connect_to_node, host_and_port};
+use crate::{json, show};
 use client::trust::Purpose;
-use files::PartialFile;
 use mask::Mask;
-use operator::connect::{Connection, Nodes, connect, connect_to_node, host_and_port};
-use operator::{json, show};
+use program::files::PartialFile;
 use proto::v1;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
@@ -44,12 +44,12 @@ struct Bundle {
 pub async fn run(command: DebugCommand) -> Result<Exit, CliError> {
     let DebugCommand::Bundle { nodes, out, logs } = command;
     if out.exists() {
-        return Err(files::already_exists(&out));
+        return Err(program::files::already_exists(&out));
     }
-    let mut file = PartialFile::create(files::with_suffix(&out, ".part"))?;
+    let mut file = PartialFile::create(program::files::with_suffix(&out, ".part"))?;
     let mut bundle = Bundle::default();
     for (number, path) in (1..).zip(&logs) {
-        let tail = tail_of(path).map_err(|error| files::io_error("read", path, &error))?;
+        let tail = tail_of(path).map_err(|error| program::files::io_error("read", path, &error))?;
         let name = path.file_name().unwrap_or_default().display();
         bundle.texts.insert(format!("logs/{number}.txt"), format!("# {name}\n{tail}"));
     }
@@ -66,7 +66,7 @@ pub async fn run(command: DebugCommand) -> Result<Exit, CliError> {
     for error in &bundle.missing {
         show::warning(&error.what);
     }
-    file.write(&bundle.zip().map_err(|error| files::write_error(&out, &error))?)?;
+    file.write(&bundle.zip().map_err(|error| program::files::write_error(&out, &error))?)?;
     file.sync()?;
     file.rename(&out)?;
     show::line(tr!("wrote {}; nodes that answered: {answered}", out.display(), answered));

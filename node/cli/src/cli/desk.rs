@@ -3,12 +3,12 @@
 use super::service::{Ports, reload_at_signals, report_person_key};
 use crate::bench::unless_interrupted;
 use crate::cli_error::{CliError, Exit};
+use crate::connect::{Nodes, connect};
 use crate::{log_filter, person_key};
 use anyhow::Result;
 use client::trust::Purpose;
 use desk::{Desk, Settings};
-use operator::connect::{Nodes, connect};
-use runtime::log;
+use program::log;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -59,7 +59,7 @@ pub async fn run(args: DeskArgs) -> Result<Exit> {
         eprintln!("{}", tr!("warning: {}", warning));
     }
     if new || !check {
-        runtime::require_own_disk(&settings.data_dir)?;
+        program::require_own_disk(&settings.data_dir)?;
     }
     if new {
         Desk::create_store(&settings)?;

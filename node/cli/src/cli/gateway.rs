@@ -3,14 +3,14 @@
 use super::service::{Ports, reload_at_signals, report_person_key};
 use crate::bench::unless_interrupted;
 use crate::cli_error::{CliError, Exit};
+use crate::connect::{Nodes, connect};
 use crate::log_filter;
 use crate::person_key::read_key;
 use anyhow::Result;
 use client::trust::Purpose;
 use gateway::{Gateway, Settings};
-use operator::connect::{Nodes, connect};
-use runtime::log::{self, LogFormat};
-use runtime::monitor::PROBE_TIMEOUT;
+use program::log::{self, LogFormat};
+use program::monitor::PROBE_TIMEOUT;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;

@@ -1,9 +1,9 @@
-//! Groups the commands in the program's help, and adds examples to the help of each. [`runtime::help`] translates the help and the usage errors.
+//! Groups the commands in the program's help, and adds examples to the help of each. [`program::help`] translates the help and the usage errors.
 
 use clap::builder::StyledStr;
 use clap::{Command, Parser};
-use i18n::{chinese, is_chinese};
-use runtime::help::MAX_WIDTH;
+use program::help::MAX_WIDTH;
+use program::i18n::{chinese, is_chinese};
 use textwrap::{Options, fill, termwidth};
 
 /// Examples of all commands, one a line.
@@ -11,7 +11,7 @@ const EXAMPLES: &str = include_str!("examples.txt");
 
 /// Reads the arguments of the process. If they ask for help or are wrong, the process ends.
 pub fn parse<C: Parser>() -> C {
-    runtime::help::parse(with_all_examples(with_groups(C::command())))
+    program::help::parse(with_all_examples(with_groups(C::command())))
 }
 
 /// The commands by who uses them: a heading, and the names of its commands.
@@ -64,7 +64,7 @@ fn with_examples(parent: &str, mut command: Command) -> Command {
     let path = format!("{parent} {}", command.get_name());
     let is_own =
         |line: &&str| line.strip_prefix(&path).is_some_and(|rest| rest.is_empty() || rest.starts_with(' '));
-    let examples = runtime::help::examples_section(EXAMPLES.lines().filter(is_own));
+    let examples = program::help::examples_section(EXAMPLES.lines().filter(is_own));
 
     // The text before the examples is translated here, because the catalogue does not have the two together.
     let append = |help: &StyledStr| {
@@ -81,8 +81,8 @@ fn with_examples(parent: &str, mut command: Command) -> Command {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use i18n::in_chinese;
-    use runtime::help::{localize, translate_page};
+    use program::help::{localize, translate_page};
+    use program::i18n::in_chinese;
 
     fn leaves(parent: &str, command: &Command) {
         let path = format!("{parent}{}", command.get_name());

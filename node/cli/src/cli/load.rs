@@ -8,15 +8,15 @@ mod update;
 
 use super::interrupted;
 use crate::cli_error::{CliError, Exit};
+use crate::connect::{Nodes, connect};
 use crate::person_key::{self, KeyArgs, OddNumberArgs};
 use crate::progress::Terminal;
 use crate::remote::scope::ScopeArgs;
+use crate::show::Output;
 use client::trust::Purpose;
 use gateway::PersonKey;
 use load::{Agency, BalanceRow, BindingRow, InstitutionRow, PersonRow};
 use load::{LoadOptions, LoadRow, ReadRow, Table, TableOptions, kinds};
-use operator::connect::{Nodes, connect};
-use operator::show::Output;
 use spreadsheet::{read_error, yuan};
 use std::fs::{File, TryLockError};
 use std::path::{Path, PathBuf};

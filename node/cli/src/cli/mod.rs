@@ -1,8 +1,8 @@
 //! The command line: one file for each command.
 //!
 //! [`run`] parses the arguments with clap and calls the function `run` of a command. The help texts are the
-//! doc comments of the arguments. [`crate::remote`] finds a node that answers, [`operator::show`] prints tables,
-//! and [`operator::json`] prints and reads JSON. Tables, statements and loading are the crates `spreadsheet`, `statement`
+//! doc comments of the arguments. [`crate::remote`] finds a node that answers, [`crate::show`] prints tables,
+//! and [`crate::json`] prints and reads JSON. Tables, statements and loading are the crates `spreadsheet`, `statement`
 //! and `load`. Every error is a [`crate::cli_error::CliError`] with an exit code.
 
 pub mod accounts;
@@ -44,17 +44,17 @@ pub mod upgrade;
 pub(crate) use executor::{block_on, interrupted};
 
 use crate::cli_error::Exit;
+use crate::connect::Nodes;
 use crate::{bench, demo, platform, scheme};
 use clap::{CommandFactory, Parser, Subcommand};
 use clap_complete::Shell;
-use i18n::{self, Language};
-use operator::connect::Nodes;
+use program::i18n::Language;
 use std::path::PathBuf;
 
 /// Gongji (共济): a replicated ledger of mutual aid between personal medical-insurance accounts,
 /// across provinces.
 #[derive(Debug, Parser)]
-#[command(name = "gongji", version = crate::version::TEXT.as_str(), max_term_width = runtime::help::MAX_WIDTH, after_help = AFTER_HELP)]
+#[command(name = "gongji", version = crate::version::TEXT.as_str(), max_term_width = program::help::MAX_WIDTH, after_help = AFTER_HELP)]
 struct Cli {
     #[command(subcommand)]
     command: Command,
@@ -190,7 +190,7 @@ enum Command {
 /// # Errors
 /// A [`crate::cli_error::CliError`] with its exit code, or a bug.
 pub fn run() -> anyhow::Result<Exit> {
-    i18n::choose();
+    program::i18n::choose();
     match help::parse::<Cli>().command {
         Command::Demo(args) => block_on(demo::run(args)),
         Command::Start(args) => start::run(args),

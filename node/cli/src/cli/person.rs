@@ -1,14 +1,14 @@
 //! `gongji person`: the national key, and the ids that follow from it. Only a change of the key asks a node.
 
 use crate::cli_error::{CliError, Exit};
+use crate::connect::{Nodes, connect};
 use crate::person_key::{self, OddNumberArgs, read_key, read_new_key};
 use crate::progress::Terminal;
+use crate::show;
 use anyhow::Result;
 use client::trust::Purpose;
 use gateway::{OddNumbers, PersonKey};
 use load::list::{self, ListEntry};
-use operator::connect::{Nodes, connect};
-use operator::show;
 use serde_json::json;
 use spreadsheet::sheet::PlainCsvWriter;
 use spreadsheet::{Input, read_error};
@@ -63,7 +63,7 @@ pub struct PersonKeyArgs {
 pub fn run(command: PersonCommand) -> Result<Exit> {
     match command {
         PersonCommand::NewKey { out } => {
-            runtime::require_owner(&out)?;
+            program::require_owner(&out)?;
             let write_error = |cause| {
                 CliError::new(Exit::InputOutput, tr!("cannot write {}", out.display())).because(cause)
             };

@@ -1,15 +1,15 @@
 //! `gongji receipt`, `head`, `verify` and `witnesses`: proofs that need no trust in a node.
 
 use crate::cli_error::{CliError, Exit};
+use crate::connect::Nodes;
+use crate::json;
 use crate::remote::witnesses::policy;
+use crate::show;
+use crate::show::format_stamp;
 use client::proof::{Continuation, Proof, ProofRefused, Proved, Quorum, TreeHead, WitnessPolicy};
-use files::write;
 use ledger::Stamp;
-use operator::connect::Nodes;
-use operator::json;
-use operator::show;
-use operator::show::format_stamp;
-use provinces::province;
+use program::files::write;
+use proto::provinces::province;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
@@ -91,7 +91,7 @@ pub async fn run(command: ProofCommand) -> Result<Exit, CliError> {
 
 /// Reads a text, however it was saved.
 fn read(path: &Path) -> Result<String, CliError> {
-    let text = File::open(path).and_then(runtime::text::read_to_string);
+    let text = File::open(path).and_then(program::text::read_to_string);
     text.map_err(|error| {
         CliError::new(Exit::InputOutput, tr!("cannot read {}", path.display())).because(error)
     })

@@ -6,13 +6,13 @@ mod person;
 mod records;
 
 use crate::cli_error::{CliError, Exit};
+use crate::connect::{Connection, Nodes, connect, status_error};
 use crate::remote::scope;
+use crate::show::{self, Output};
 use anyhow::Result;
 use clearing::month;
 use client::trust::Purpose;
 use node::wire::json::JsonCodec;
-use operator::connect::{Connection, Nodes, connect, status_error};
-use operator::show::{self, Output};
 use prost::{Message, Name};
 use proto::v1;
 use proto::v1::ledger_client::LedgerClient;
@@ -559,7 +559,7 @@ impl QueryRunner {
             let fields = [decision, &decision["sender"]].into_iter().filter_map(Value::as_object).flatten();
             let mut row = Value::Object(fields.map(|(name, value)| (name.clone(), value.clone())).collect());
             row["bill"] = decision["transaction"]["revise_bill"]["bill"].clone();
-            if let Some(verb) = decision["verb"].as_str().and_then(i18n::chinese) {
+            if let Some(verb) = decision["verb"].as_str().and_then(program::i18n::chinese) {
                 row["verb"] = verb.into();
             }
             row

@@ -7,12 +7,12 @@ mod compare;
 mod render;
 
 use crate::cli_error::{CliError, Exit};
+use crate::connect::{Connection, Nodes, connect};
+use crate::show::{self, Output};
 use client::trust::Purpose;
 use compare::{Comparison, ComparisonResult, DayRow, Parts, RowTotals, TheirRows};
 use ledger::{Institution, Month};
 use node::wire::format_month;
-use operator::connect::{Connection, Nodes, connect};
-use operator::show::{self, Output};
 use proto::v1;
 use proto::v1::query_client::QueryClient;
 use spreadsheet::text;

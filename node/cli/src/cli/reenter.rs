@@ -4,15 +4,15 @@ mod checks;
 mod file;
 
 use crate::cli_error::{CliError, Exit};
+use crate::connect::{Nodes, connect};
 use crate::person_key::read_key;
+use crate::show::{self, Output};
 use checks::{check_age, check_flags, check_kept_bills, check_key, never_restored, reported_too_early};
 use client::trust::Purpose;
 use client::{KeyStatus, Reason};
 use file::TillFile;
 use gateway::reentry::{Difference, Doubt, Hold, Interruption, Report, last_restore, reenter};
 use gateway::{check, ids};
-use operator::connect::{Nodes, connect};
-use operator::show::{self, Output};
 use serde_json::json;
 use spreadsheet::yuan;
 use std::collections::BTreeMap;
@@ -43,7 +43,8 @@ pub struct ReenterArgs {
 }
 
 fn lost_after(text: &str) -> Result<SystemTime, String> {
-    let stamp = backup::parse_time(text).ok_or_else(|| tr!("write a time such as 2027-01-01T09:30:00"))?;
+    let stamp =
+        crate::backup::parse_time(text).ok_or_else(|| tr!("write a time such as 2027-01-01T09:30:00"))?;
     Ok(UNIX_EPOCH + Duration::from_millis(stamp.0))
 }
 
@@ -222,7 +223,7 @@ fn duty(difference: &Difference, is_dry_run: bool) -> String {
     } else if let Some(reason) = reason.filter(|_| till == ledger) {
         tr!(
             "the bill is cancelled and cannot be entered, so the hospital books both rows as cash: {}",
-            i18n::reason(reason)
+            program::i18n::reason(reason)
         )
     } else if is_refunded {
         tr!(

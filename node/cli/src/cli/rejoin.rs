@@ -3,13 +3,13 @@
 use super::start::Flags;
 use crate::cli_error::{CliError, Exit, from_fault};
 use crate::config::Config;
+use crate::connect::{Connection, Nodes, connect, connect_to_node};
+use crate::show;
 use client::trust::Purpose;
 use futures::future::join_all;
 use node::offline::backup::Restore;
 use node::offline::rejoin::{FormerDirectory, create_member};
 use node::raft::Member;
-use operator::connect::{Connection, Nodes, connect, connect_to_node};
-use operator::show;
 use rustix::fs::Mode;
 use std::path::{Path, PathBuf};
 
@@ -30,7 +30,7 @@ pub async fn run(args: RejoinArgs) -> Result<Exit, CliError> {
     let config = Config::gather(&args.flags.0, |name| std::env::var(name).ok(), args.config.as_deref())?;
     let node = config.node()?;
     let path = Path::new(config.required("data_dir")?);
-    runtime::require_own_disk(path)?;
+    program::require_own_disk(path)?;
     let nodes = Nodes { addresses: vec![args.addr], certs: Some(config.text("certs").into()) };
     let founder = connect(&nodes, Purpose::Operate).await?;
     let info = founder.server_info("rejoin").await?;

@@ -2,16 +2,16 @@
 //! surviving nodes.
 
 use super::cluster::member;
+use crate::backup::{Choice, archived_indexes};
 use crate::cli_error::{CliError, Exit, from_fault};
-use backup::{Choice, archived_indexes};
+use crate::show;
+use crate::show::format_stamp;
 use node::host::clock;
 use node::offline::backup::{Founder, NewCluster, RecoveryReport, restore};
 use node::raft::Member;
-use operator::show;
-use operator::show::format_stamp;
+use program::require_own_disk;
+use proto::provinces::NODE_IDS_PER_PROVINCE;
 use proto::v1;
-use provinces::NODE_IDS_PER_PROVINCE;
-use runtime::require_own_disk;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;

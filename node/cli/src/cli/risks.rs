@@ -2,12 +2,12 @@
 
 use super::statement::month;
 use crate::cli_error::{CliError, Exit};
+use crate::connect::{Nodes, connect};
+use crate::show::{self, Output};
 use client::Client;
 use client::trust::Purpose;
 use comfy_table::Cell;
 use ledger::Month;
-use operator::connect::{Nodes, connect};
-use operator::show::{self, Output};
 use spreadsheet::yuan;
 use statement::rankings::{Ranking, Rankings, read_aid};
 
@@ -41,7 +41,7 @@ pub async fn run(args: RisksArgs) -> Result<Exit, CliError> {
         let mut json = serde_json::json!({"aid": report.to_json()});
         // A script would take a missing list for a month without findings. It fails at a text.
         for field in ["risks", "clusters", "total"] {
-            json[field] = i18n::in_english(|| runtime::removed::step(&format!(".{field}"))).into();
+            json[field] = program::i18n::in_english(|| program::removed::step(&format!(".{field}"))).into();
         }
         show::line(json);
         return Ok(Exit::Done);
@@ -92,8 +92,7 @@ async fn list_case(client: &Client, args: &RisksArgs, name: &str) -> Result<Exit
     let print = |part: &proto::v1::AidPart, _| {
         if Ranking::ALL.iter().any(|ranking| ranking.row_of(part) == Some(name)) {
             is_found = true;
-            args.output
-                .print(part, || show::line(show::record(&operator::json::without_defaults(part)) + "\n"));
+            args.output.print(part, || show::line(show::record(&crate::json::without_defaults(part)) + "\n"));
         }
     };
     read_aid(client, args.month, print).await?;

@@ -12,17 +12,17 @@ mod replacement;
 
 use super::{interrupted, submit};
 use crate::cli_error::{CliError, Exit};
+use crate::connect::{Nodes, connect};
+use crate::json;
 use crate::remote::effective::EffectiveTime;
 use crate::remote::scope;
+use crate::show::{self, Output};
 use caller::Roles;
 use client::trust::Purpose;
 use client::{Caller, Error, Keyring, Outcome, Prepared, RequestId, v1};
 use flags::Call;
-use i18n::relayed::FIELD;
 use node::wire::verbs;
-use operator::connect::{Nodes, connect};
-use operator::json;
-use operator::show::{self, Output};
+use program::i18n::relayed::FIELD;
 use serde_json::Value;
 use std::time::Duration;
 use v1::Reason;
@@ -135,7 +135,7 @@ pub async fn run(args: SendArgs) -> Result<Exit, CliError> {
             // The ledger does not remember these refusals, so a copy that is still on its way may be done.
             let may_be_done_later = matches!(refused.reason, Reason::RequestTooEarly | Reason::NotBegun);
             if may_be_done_later && !args.forecast {
-                return Err(error.because(i18n::hint(refused.reason)).next(retry_line));
+                return Err(error.because(program::i18n::hint(refused.reason)).next(retry_line));
             }
             Err(error)
         }

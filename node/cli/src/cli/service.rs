@@ -1,7 +1,7 @@
 //! What the commands of the gateway and the desk share: their ports, their signals, and the line that says they are ready.
 
 use crate::cli_error::{CliError, Exit};
-use runtime::log::LogFormat;
+use program::log::LogFormat;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use std::io::{self, Write};
 use std::net::SocketAddr;

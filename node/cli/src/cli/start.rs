@@ -7,21 +7,21 @@ use super::executor::block_on_node;
 use crate::cli_error::{CliError, Exit, from_fault};
 use crate::config::keys::{KEYS, Key};
 use crate::config::{Config, IDS_PER_PROVINCE, Misspelling, Origins, misspelt_variables, render};
+use crate::connect::unusable_certificates;
 use crate::log_filter;
+use crate::show;
 use anyhow::Result;
 use clap::{Arg, ArgMatches, Command};
 use client::Keyring;
-use i18n::chinese;
 use node::console::ConsoleSettings;
 use node::health::start_progress::StartProgress;
 use node::host::clock::Clock;
 use node::offline::data_dir::Expected;
 use node::raft::Member;
 use node::{Node, Settings};
-use operator::connect::unusable_certificates;
-use operator::show;
+use program::i18n::chinese;
+use program::{log, require_own_disk};
 use restart::Restart;
-use runtime::{log, require_own_disk};
 use rustix::fs::Mode;
 use rustix::process::umask;
 use sd_notify::NotifyState::{ExtendTimeoutUsec, Ready, Status};
@@ -278,7 +278,8 @@ async fn serve(
     };
     restart.report(&node);
 
-    let province = provinces::province(node.id() / IDS_PER_PROVINCE).map_or("", |province| province.zh);
+    let province =
+        proto::provinces::province(node.id() / IDS_PER_PROVINCE).map_or("", |province| province.zh);
     // This line tells people and scripts that the node listens.
     let ready = format!(
         "ready node={} province={province} peers={} clients={} console={} data={}{insecure}",

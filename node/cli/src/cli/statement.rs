@@ -4,13 +4,13 @@
 mod submit;
 
 use crate::cli_error::{CliError, Exit};
+use crate::connect::Nodes;
 use crate::remote::scope::ScopeArgs;
 use crate::remote::statement::{OpenMonth, build};
+use crate::show::{self, Output};
 use comfy_table::Cell;
-use i18n::half;
 use ledger::Month;
-use operator::connect::Nodes;
-use operator::show::{self, Output};
+use program::i18n::half;
 use serde_json::{Value, json};
 use spreadsheet::yuan;
 use statement::data::{CrossBorder, LocalTime, Owner, Span, StatementData};
@@ -324,7 +324,7 @@ fn diff_json(diff: &Diff) -> Value {
 }
 
 fn area_name(area: ledger::Area) -> &'static str {
-    provinces::area_name(&area.to_string()).unwrap_or_default()
+    proto::provinces::area_name(&area.to_string()).unwrap_or_default()
 }
 
 /// The English name of a use.

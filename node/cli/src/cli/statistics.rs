@@ -2,15 +2,15 @@
 
 use super::statement::month;
 use crate::cli_error::{CliError, Exit};
+use crate::connect::{Nodes, connect};
+use crate::json;
+use crate::show::{self, Output};
 use client::trust::Purpose;
 use comfy_table::Cell;
-use i18n::is_chinese;
 use ledger::query::statistics::{Figure, Report, ReportLine};
 use ledger::{Month, Province};
 use node::wire;
-use operator::connect::{Nodes, connect};
-use operator::json;
-use operator::show::{self, Output};
+use program::i18n::is_chinese;
 use proto::v1;
 use proto::v1::query_client::QueryClient;
 use serde_json::json;
@@ -156,7 +156,7 @@ fn render(report: &Report, scale: u32) -> String {
     top.add_row([Cell::new(tr!("by amount")), Cell::new(names(&report.top_by_amount))]);
     lines.extend([String::new(), show::render(&top)]);
     if !report.lacks_direct_aid_of.is_empty() {
-        let heading = i18n::chinese("lacks_direct_aid_of").unwrap_or("without the direct aid of");
+        let heading = program::i18n::chinese("lacks_direct_aid_of").unwrap_or("without the direct aid of");
         let provinces = format!("{heading}  {}", names(&report.lacks_direct_aid_of));
         lines.extend([String::new(), provinces, tr!("These provinces pay direct aid from their own books.")]);
     }
@@ -221,7 +221,7 @@ fn month_name(month: u8) -> String {
 mod tests {
     use super::*;
     use crate::golden::assert_golden;
-    use i18n::in_chinese;
+    use program::i18n::in_chinese;
 
     fn line(count: i128, yuan: i128, count_grown: i128, yuan_grown: i128) -> ReportLine {
         let figure = |count, yuan| Figure { count, fen: yuan * YUAN };

@@ -2,10 +2,10 @@
 //! state.
 
 use crate::cli_error::{CliError, Exit};
+use crate::connect::{Nodes, connect, status_of_starting};
 use crate::remote::status::{exit, render};
+use crate::show::{self, Output};
 use client::trust::Purpose;
-use operator::connect::{Nodes, connect, status_of_starting};
-use operator::show::{self, Output};
 use proto::v1;
 
 #[derive(Debug, clap::Args)]

@@ -14,13 +14,13 @@ pub use results::{mark_as_forecast, refusal, result_to_json};
 
 use super::interrupted;
 use crate::cli_error::{CliError, Exit};
+use crate::connect::{Connection, Nodes, RESPONSE_TIMEOUT, connect};
+use crate::show;
 use client::trust::Purpose;
 use client::{BATCH_MAX, Client, Error, Outcome, Prepared, RequestId, v1};
 use ids::{LineState, RequestIds};
 use keys::LineKeys;
 use lines::{InputLine, LineRequest, MissingIds};
-use operator::connect::{Connection, Nodes, RESPONSE_TIMEOUT, connect};
-use operator::show;
 use prost::Message;
 use results::OutcomeCounts;
 use serde_json::{Map, Value};

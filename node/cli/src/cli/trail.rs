@@ -1,9 +1,9 @@
 //! `gongji trail`: prints and checks the administration log of a node.
 
 use crate::cli_error::{CliError, Exit, from_fault};
+use crate::show;
 use client::proof::WitnessKey;
 use node::health::admin_log::{self, SignedEnd};
-use operator::show;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
@@ -88,7 +88,7 @@ fn read_keys(path: &Path) -> Result<Vec<WitnessKey>, CliError> {
 }
 
 fn read(path: &Path) -> Result<String, CliError> {
-    let text = File::open(path).and_then(runtime::text::read_to_string);
+    let text = File::open(path).and_then(program::text::read_to_string);
     text.map_err(|error| {
         CliError::new(Exit::InputOutput, tr!("cannot read {}", path.display())).because(error)
     })

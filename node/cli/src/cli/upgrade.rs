@@ -1,17 +1,17 @@
 //! `gongji upgrade`: puts the rules of a new version into force once all nodes have it.
 
 use crate::cli_error::{CliError, Exit};
+use crate::connect::{Nodes, connect};
 use crate::person_key::read_first_key;
 use crate::scheme::key::{self, demand_done};
 use crate::scheme::start::has_money;
 use crate::scheme::tariffs::{list_missing_tariffs, registered_provinces};
+use crate::show;
 use client::trust::Purpose;
 use client::{Caller, Client, Prepared};
 use ledger::level;
-use operator::connect::{Nodes, connect};
-use operator::show;
+use proto::provinces::node_label;
 use proto::v1::{self, Role};
-use provinces::node_label;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;

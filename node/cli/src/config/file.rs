@@ -2,7 +2,7 @@
 
 use super::keys::{self, KEYS};
 use crate::cli_error::{CliError, nearest};
-use runtime::settings::SettingsFile;
+use program::settings::SettingsFile;
 use std::path::Path;
 use toml::de::{DeTable, DeValue};
 
@@ -78,7 +78,7 @@ fn collect(
 mod tests {
     use super::*;
     use crate::golden::fuzz_reader;
-    use runtime::text::read_to_string;
+    use program::text::read_to_string;
     use spreadsheet::testing::check_text;
 
     #[test]

@@ -3,13 +3,13 @@
 use super::narrator::Narrator;
 use super::parties::Parties;
 use super::sums;
+use crate::audit_report;
 use crate::bench;
 use crate::cli_error::{CliError, from_testbed};
+use crate::connect::Nodes;
 use crate::remote::{status, witnesses};
 use client::proof::{Proof, ProofRefused, Proved, WitnessPolicy};
 use indicatif::ProgressBar;
-use operator::audit;
-use operator::connect::Nodes;
 use testbed::checker;
 use testbed::cluster::Cluster;
 use testbed::entries::EntryStream;
@@ -58,14 +58,14 @@ pub async fn verify(
     sums::check_money(&restarted, &entries, last_index, book, narrator).await?;
 
     let nodes = Nodes { addresses: vec![cluster.address(killed)], ..bench::nodes_of(cluster) };
-    let report = audit::audit_running(&nodes, &ProgressBar::hidden()).await?;
+    let report = audit_report::audit_running(&nodes, &ProgressBar::hidden()).await?;
     let checked: u64 = report.invariants.iter().map(|invariant| invariant.checked).sum();
     let what = tr!(
         "the ledger's own audit finds nothing wrong ({} invariants, {checked} things checked)",
         report.invariants.len(),
         checked
     );
-    narrator.check(&what, checked > 0 && report.findings.is_empty(), audit::render(&report));
+    narrator.check(&what, checked > 0 && report.findings.is_empty(), audit_report::render(&report));
     Ok(())
 }
 

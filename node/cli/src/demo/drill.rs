@@ -2,7 +2,7 @@
 
 use super::narrator::Narrator;
 use client::v1::HandOverRequest;
-use provinces::node_label;
+use proto::provinces::node_label;
 use std::path::Path;
 use std::time::Duration;
 use testbed::cluster::Cluster;

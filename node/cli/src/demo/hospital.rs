@@ -10,11 +10,11 @@ use client::Yuan;
 use gateway::signature::{Family, Key, XCa};
 use gateway::{Gateway, Settings};
 use node::host::clock::time_of_day;
+use program::tls::Connector;
 use serde_json::{Value, json};
 use spreadsheet::yuan;
 use std::sync::atomic::{AtomicU32, Ordering};
 use testbed::cluster::{CONVERGE_TIMEOUT, Cluster};
-use tls::Connector;
 
 /// The national key for persons. It is the one of the gateway's sandbox.
 pub const PERSON_KEY: &str = "sandbox";

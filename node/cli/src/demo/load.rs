@@ -7,7 +7,7 @@ use client::v1::Transaction;
 use client::{Client, Outcome, Prepared, Reason, Submitter};
 use indicatif::ProgressBar;
 use node::host::clock::time_of_day;
-use provinces::node_label;
+use proto::provinces::node_label;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};

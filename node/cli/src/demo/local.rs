@@ -7,10 +7,10 @@ use axum::http::{Request, Response, StatusCode};
 use hyper_util::client::legacy;
 use hyper_util::rt::TokioExecutor;
 use node::host::fault::Fault;
+use program::tls::Connector;
 use serde_json::Value;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
-use tls::Connector;
 use tokio::net::TcpListener;
 
 /// The limit of an answer in JSON.

@@ -31,13 +31,13 @@ mod sums;
 
 use crate::bench::{self, mix};
 use crate::cli_error::{CliError, Exit, from_testbed};
+use crate::temp_dir::TempDir;
 use anyhow::Result;
 use month::LastMonth;
 use narrator::Narrator;
-use operator::temp_dir::TempDir;
 use page::StoryPage;
 use parties::Parties;
-use provinces::{PROVINCES, Province};
+use proto::provinces::{PROVINCES, Province};
 use std::path::PathBuf;
 use testbed::history::History;
 use tokio::sync::mpsc;
@@ -96,7 +96,7 @@ pub async fn run(args: DemoArgs) -> Result<Exit> {
 
 /// The provinces of the demo, those that vote in front.
 fn choose_provinces(count: usize) -> Vec<Province> {
-    let first = FIRST_PROVINCES.iter().filter_map(|code| provinces::province(*code));
+    let first = FIRST_PROVINCES.iter().filter_map(|code| proto::provinces::province(*code));
     let others = PROVINCES.iter().copied().filter(|province| !FIRST_PROVINCES.contains(&province.code));
     first.chain(others).take(count).collect()
 }

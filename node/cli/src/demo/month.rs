@@ -8,7 +8,7 @@ use client::v1::{SetAccountKeeping, SetPolicy};
 use ledger::Policy;
 use node::host::clock::time_of_day;
 use node::host::fault::Fault;
-use provinces::Province;
+use proto::provinces::Province;
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 use std::path::{Path, PathBuf};

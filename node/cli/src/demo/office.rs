@@ -13,12 +13,12 @@ use axum::response::{IntoResponse, Response};
 use client::trust::Name;
 use desk::{Desk, Settings};
 use gateway::PersonKey;
+use program::tls::{Connector, Identity};
 use serde_json::{Value, json};
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 use testbed::cluster::{CONVERGE_TIMEOUT, Cluster};
-use tls::{Connector, Identity};
 
 /// An invented member of staff.
 #[derive(Clone, Copy)]
@@ -130,7 +130,7 @@ fn sign_in(folder: &Path, login: &str) -> Result<HttpClient, CliError> {
     let cert_file = folder.join(format!("{login}.crt"));
     let key_file = folder.join(format!("{login}.key"));
     let identity = Identity { cert_file: &cert_file, key_file: &key_file };
-    let config = tls::client_config(&folder.join("ca.crt"), Some(identity));
+    let config = program::tls::client_config(&folder.join("ca.crt"), Some(identity));
     let config = config.map_err(|error| CliError::new(Exit::InputOutput, error.to_string()))?;
     Ok(HttpClient::new(Connector::new(Some(Arc::new(config).into()))))
 }

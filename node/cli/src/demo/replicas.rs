@@ -5,7 +5,7 @@ use client::v1::cluster_client::ClusterClient;
 use client::v1::{Role, StatusRequest};
 use client::{Client, Consistency};
 use futures::future::join_all;
-use provinces::province;
+use proto::provinces::province;
 use serde_json::{Value, json};
 use std::time::Duration;
 use testbed::cluster::Cluster;

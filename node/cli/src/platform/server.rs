@@ -5,16 +5,16 @@ use super::line::Line;
 use super::notes::{NODES, OWN_NODE};
 use super::test_ledger::LINE_CERTS;
 use crate::cli_error::{CliError, Exit};
+use crate::show;
 use axum::body::Body;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use hyper_util::server::conn::auto;
-use operator::show;
+use program::tls::{ClientAuthority, Identity, ServerCertificate};
 use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
-use tls::{ClientAuthority, Identity, ServerCertificate};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::task::JoinSet;
 

@@ -48,7 +48,7 @@ pub struct Place {
 impl Place {
     pub fn of(code: &str) -> Result<Place, String> {
         let province = node::wire::institution_from_proto("", code).ok().and_then(|code| code.province());
-        let province = province.and_then(|province| provinces::province(province.code().into()));
+        let province = province.and_then(|province| proto::provinces::province(province.code().into()));
         let province =
             province.ok_or_else(|| tr!("write {}", tr!("H or P and eleven digits, such as H41010000001")))?;
         Ok(Place { institution: code.to_owned(), area: province.area })
@@ -85,7 +85,7 @@ impl TestLedger {
         hosts: impl Iterator<Item = IpAddr>,
     ) -> Result<TestLedger, CliError> {
         let code: u8 = place.province().parse().expect("an area begins with two digits");
-        let province = provinces::province(code.into()).expect("the area is a province's");
+        let province = proto::provinces::province(code.into()).expect("the area is a province's");
         let settings = bench::settings(scratch, &[province], 1);
         let mut settings = settings.map_err(|error| CliError::new(Exit::InputOutput, error.to_string()))?;
         settings.flags.extend(["--clock-ahead".to_owned(), scratch.join("clock").display().to_string()]);

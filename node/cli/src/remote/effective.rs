@@ -1,7 +1,7 @@
 //! The time "now" of a setting. The ledger refuses times in the past, so it lies a little ahead.
 
 use crate::cli_error::CliError;
-use operator::connect::Connection;
+use crate::connect::Connection;
 use std::time::{Duration, SystemTime};
 use tokio::time::Instant;
 

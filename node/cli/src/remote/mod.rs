@@ -1,6 +1,6 @@
 //! Calls to running nodes, and the rendering of their responses, for the commands, the demo and the benchmark.
 //!
-//! [`operator::connect`] finds a node that answers. Each file here has one kind of response.
+//! [`crate::connect`] finds a node that answers. Each file here has one kind of response.
 
 pub mod effective;
 pub mod events;

@@ -1,12 +1,12 @@
 //! The arguments for the province, the area or the caller for which a command works, and the current index of the ledger.
 
 use crate::cli_error::CliError;
+use crate::connect::Nodes;
 use client::Client;
 use client::trust::{Name, Office};
 use load::Scope;
-use operator::connect::Nodes;
+use proto::provinces::{PROVINCES, Province};
 use proto::v1;
-use provinces::{PROVINCES, Province};
 use std::collections::BTreeSet;
 
 #[derive(Debug, clap::Args)]

@@ -3,10 +3,10 @@
 pub use statement::read::OpenMonth;
 
 use crate::cli_error::{CliError, Exit};
+use crate::connect::{Connection, Nodes, connect};
 use client::trust::Purpose;
 use ledger::Month;
 use node::wire;
-use operator::connect::{Connection, Nodes, connect};
 use proto::status;
 use statement::Report;
 use statement::data::{Owner, StatementData};

@@ -3,12 +3,12 @@
 mod exports;
 
 use crate::cli_error::Exit;
+use crate::show;
 use comfy_table::Cell;
-use i18n::relayed::{NOTE, TIME};
 use node::raft::clocks;
-use operator::show;
+use program::i18n::relayed::{NOTE, TIME};
+use proto::provinces::{node_label, province};
 use proto::v1;
-use provinces::{node_label, province};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use textwrap::core::display_width;
@@ -246,7 +246,8 @@ pub fn nodes(status: &v1::StatusResponse) -> String {
         let label = if is_starting(node) { tr!("starting") } else { role_label(node.role()) };
         let up = answers(node) && !is_starting(node);
         let number = |value: u64| if up { show::number(value) } else { show::number("–") };
-        let area = province(node.node / provinces::NODE_IDS_PER_PROVINCE).map_or("", |province| province.zh);
+        let area =
+            province(node.node / proto::provinces::NODE_IDS_PER_PROVINCE).map_or("", |province| province.zh);
         let note = node.trouble.split_whitespace().collect::<Vec<_>>().join(" ");
         let mut note = note.split("; ").map(|note| NOTE.translate(note)).collect::<Vec<_>>().join(&tr!("; "));
         if note.is_empty() && up && node.digest_index != 0 && node.digest_index != node.applied_index {

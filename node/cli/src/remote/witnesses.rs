@@ -1,9 +1,9 @@
 //! The public keys with which the nodes sign the ledger's history.
 
 use crate::cli_error::{CliError, Exit};
+use crate::connect::{Nodes, RESPONSE_TIMEOUT, connect, connect_to_node, host_and_port, status_error};
 use client::proof::{WitnessKey, WitnessPolicy};
 use client::trust::{NodeConnector, Purpose};
-use operator::connect::{Nodes, RESPONSE_TIMEOUT, connect, connect_to_node, host_and_port, status_error};
 use proto::v1::{self, cluster_client::ClusterClient};
 use tonic::transport::Endpoint;
 

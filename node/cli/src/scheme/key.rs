@@ -1,11 +1,11 @@
 //! `gongji scheme key`: records the fingerprints of the pseudonymisation keys in the ledger.
 
 use crate::cli_error::{CliError, Exit};
+use crate::connect::Nodes;
 use crate::person_key::{read_first_key, read_key, read_new_key};
+use crate::show;
 use client::{Caller, Client, Outcome};
 use gateway::PersonKey;
-use operator::connect::Nodes;
-use operator::show;
 use std::path::PathBuf;
 
 #[derive(Debug, clap::Args)]
@@ -59,9 +59,8 @@ pub async fn record(nation: &Client, keys: &[PersonKey]) -> Result<(), CliError>
 pub fn demand_done(outcome: Outcome) -> Result<(), CliError> {
     match outcome {
         Outcome::Done(_) => Ok(()),
-        Outcome::Refused(refused) => {
-            Err(CliError::new(Exit::Refused, i18n::reason(refused.reason)).next(i18n::hint(refused.reason)))
-        }
+        Outcome::Refused(refused) => Err(CliError::new(Exit::Refused, program::i18n::reason(refused.reason))
+            .next(program::i18n::hint(refused.reason))),
         Outcome::Unknown(_) | Outcome::Reversed { .. } => Err(CliError::new(
             Exit::Unknown,
             tr!("the outcome is unknown: the transaction may have been done"),

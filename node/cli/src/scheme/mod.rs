@@ -10,12 +10,12 @@ pub mod tariffs;
 mod terms;
 
 use crate::cli_error::{CliError, Exit};
+use crate::json;
 use anyhow::Result;
 use clap::ValueEnum;
 use ledger::{Policy, Stamp};
 use node::host::clock;
-use operator::json;
-use provinces::{PROVINCES, areas};
+use proto::provinces::{PROVINCES, areas};
 use serde_json::{Value, json};
 use spreadsheet::read_file;
 use spreadsheet::text::parse_day;
@@ -252,7 +252,7 @@ pub fn date_or_soon(text: &str) -> Result<String, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use provinces::{area_name, node_label};
+    use proto::provinces::{area_name, node_label};
 
     #[test]
     fn every_area_is_of_a_province_once_and_every_province_has_one() {

@@ -3,14 +3,14 @@
 use super::Provinces;
 use super::key::{self, demand_done};
 use crate::cli_error::{CliError, Exit};
+use crate::connect::{Nodes, connect};
 use crate::person_key::{read_first_key, read_key};
 use crate::remote::effective::EffectiveTime;
+use crate::show;
 use client::trust::Purpose;
 use client::{Caller, Client, Keeper, Prepared};
 use gateway::PersonKey;
 use ledger::Policy;
-use operator::connect::{Nodes, connect};
-use operator::show;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
@@ -123,7 +123,7 @@ impl Missing {
 
     /// Where the ledger has money, each of these changes needs preparation.
     async fn check_unused(&self, client: &Client) -> Result<(), CliError> {
-        for province in provinces::PROVINCES.iter().map(|province| province.code.to_string()) {
+        for province in proto::provinces::PROVINCES.iter().map(|province| province.code.to_string()) {
             let is_changed = self.policy
                 || self.keeping.iter().chain(&self.openings).any(|code| code.starts_with(&province));
             if is_changed && has_money(client, &province).await? {

@@ -1,8 +1,8 @@
 //! The areas that lack a tariff, which the start of a scheme and the activation of new rules list.
 
 use crate::cli_error::CliError;
+use crate::show;
 use client::Client;
-use operator::show;
 use proto::v1;
 use std::collections::BTreeMap;
 
@@ -26,7 +26,7 @@ pub async fn list_missing_tariffs(nation: &Client) -> Result<(), CliError> {
 
 pub async fn registered_provinces(nation: &Client) -> Result<Vec<v1::Province>, CliError> {
     let mut registered = Vec::new();
-    for province in provinces::PROVINCES {
+    for province in proto::provinces::PROVINCES {
         match nation.province(province.code.to_string()).await {
             Err(client::Error::Absent { .. }) => {}
             found => registered.push(found?.value),

@@ -74,7 +74,7 @@ mod tests {
             format!("{HEADINGS}320500,2026-12-01,\"1,000.00\",yes,否 no,,是\n410100,2026-12-01,,,,no,\n");
         let lines = transactions(file.as_bytes()).expect("rows");
         let terms = lines.iter().map(|line| {
-            let read: v1::Transaction = operator::json::read(&line.to_string()).expect("well-formed");
+            let read: v1::Transaction = crate::json::read(&line.to_string()).expect("well-formed");
             match read.call {
                 Some(v1::transaction::Call::SetAreaTerms(set)) => (set.area, set.terms.expect("terms")),
                 other => panic!("{other:?}"),

@@ -21,13 +21,15 @@ use tokio_rustls::TlsAcceptor;
 
 /// A client with its own connections.
 #[derive(Clone)]
-pub struct Client(legacy::Client<tls::Connector, Full<Bytes>>);
+pub struct Client(legacy::Client<program::tls::Connector, Full<Bytes>>);
 
 impl Client {
     pub fn new(ca_file: &Path, own: Option<&KeyPair>) -> Client {
-        let identity = own.map(|own| tls::Identity { cert_file: &own.cert_file, key_file: &own.key_file });
-        let config = tls::client_config(ca_file, identity).unwrap_or_else(|_| panic!("read {ca_file:?}"));
-        let connector = tls::Connector::new(Some(Arc::new(config).into()));
+        let identity =
+            own.map(|own| program::tls::Identity { cert_file: &own.cert_file, key_file: &own.key_file });
+        let config =
+            program::tls::client_config(ca_file, identity).unwrap_or_else(|_| panic!("read {ca_file:?}"));
+        let connector = program::tls::Connector::new(Some(Arc::new(config).into()));
         Client(legacy::Client::builder(TokioExecutor::new()).build(connector))
     }
 
@@ -84,13 +86,13 @@ fn server_config(own: &KeyPair, client: Option<&KeyPair>) -> ServerConfig {
     let verifier = client.map_or_else(WebPkiClientVerifier::no_client_auth, |client| {
         let mut roots = RootCertStore::empty();
         roots.add(certificate(client)).expect("a root");
-        WebPkiClientVerifier::builder_with_provider(roots.into(), tls::provider())
+        WebPkiClientVerifier::builder_with_provider(roots.into(), program::tls::provider())
             .build()
             .expect("a verifier")
     });
     let key = PrivateKeyDer::from_pem_file(&own.key_file).expect("a key");
-    let builder =
-        ServerConfig::builder_with_provider(tls::fast_provider()).with_safe_default_protocol_versions();
+    let builder = ServerConfig::builder_with_provider(program::tls::fast_provider())
+        .with_safe_default_protocol_versions();
     let builder = builder.expect("ring supports TLS").with_client_cert_verifier(verifier);
     builder.with_single_cert(vec![certificate(own)], key).expect("the key fits")
 }

@@ -5,7 +5,7 @@ use crate::call::Action;
 use crate::error::Result;
 use crate::http::book::{Call, Decision};
 use client::v1::DeclineReason;
-use i18n::{message, tr};
+use program::{message, tr};
 
 const BELOW_FLOOR: Decision = Decision::Refused(DeclineReason::BelowFloor);
 

@@ -11,10 +11,11 @@ pub use table::{Column, Table};
 
 use crate::error::{BridgeError, Exit, Result, with_causes};
 use crate::settings::{DatabaseSettings, Dialect, invalid_setting};
-use i18n::{Message, message};
 use mysql::{MysqlCanceller, MysqlDriver};
 use postgresql::PostgresqlDriver;
 use postgresql_cancel::PostgresqlCanceller;
+use program::i18n::Message;
+use program::message;
 use std::fmt::Display;
 use std::time::Duration;
 
@@ -91,7 +92,7 @@ fn database_error(cause: impl Display) -> BridgeError {
 
 /// The error of a connection.
 fn connection_error(error: &(dyn std::error::Error + 'static)) -> BridgeError {
-    database_error(tls::explain(error).unwrap_or_else(|| with_causes(error).into()))
+    database_error(program::tls::explain(error).unwrap_or_else(|| with_causes(error).into()))
 }
 
 /// The error of a database without the bridge's tables.
@@ -156,7 +157,7 @@ impl Connection {
     pub async fn open(settings: &DatabaseSettings) -> Result<Connection> {
         let password = settings.password()?;
         let timeout = settings.timeout();
-        let tls = settings.ca_file.as_deref().map(|file| tls::client_config(file, None));
+        let tls = settings.ca_file.as_deref().map(|file| program::tls::client_config(file, None));
         let tls = tls.transpose().map_err(invalid_setting)?;
         let open = async {
             let (driver, canceller) = match settings.kind {

@@ -7,9 +7,9 @@ use super::{
 };
 use crate::error::Result;
 use crate::settings::DatabaseSettings;
-use i18n::message;
 use mysql_async::prelude::Queryable;
 use mysql_async::{Conn, Error, Opts, OptsBuilder, Params, Value};
+use program::message;
 use rustls::ClientConfig;
 use std::sync::Arc;
 use tokio::task::AbortHandle;

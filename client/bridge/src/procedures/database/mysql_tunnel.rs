@@ -97,7 +97,7 @@ impl Entrance {
         let greeting = read(&mut server).await.map_err(io_error)?;
         let is_refusal = greeting.payload.first() == Some(&ERROR);
         if !is_refusal && !offers_tls(&greeting.payload) {
-            return Err(database_error(tls::no_tls()));
+            return Err(database_error(program::tls::no_tls()));
         }
         write(&mut driver, greeting.number, &greeting.payload).await.map_err(io_error)?;
         if is_refusal {

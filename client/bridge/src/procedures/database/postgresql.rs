@@ -10,7 +10,7 @@ use super::{
 };
 use crate::error::{BridgeError, Result, with_causes};
 use crate::settings::DatabaseSettings;
-use i18n::message;
+use program::message;
 use rustls::ClientConfig;
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -58,7 +58,7 @@ fn failure(error: tokio_postgres::Error) -> Failure {
 fn connect_error(error: tokio_postgres::Error) -> BridgeError {
     let words = with_causes(&error);
     if words.ends_with("server does not support TLS") {
-        database_error(tls::no_tls())
+        database_error(program::tls::no_tls())
     } else if words.contains("authentication error: unsupported") {
         database_error(words).next(other_servers())
     } else {

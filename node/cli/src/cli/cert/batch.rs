@@ -5,11 +5,11 @@
 
 use super::{open_authority, rights_of};
 use crate::cli_error::{CliError, Exit, from_issue};
+use crate::show;
 use client::proof::tree::sha256;
 use client::trust::Name;
-use files::io_error;
 use node::trust::issue::{self, DAY, from_now};
-use operator::show;
+use program::files::io_error;
 use std::path::{Path, PathBuf};
 
 pub(super) fn sign(folder: &Path, ca: &Path, days: u32) -> Result<(), CliError> {
@@ -31,13 +31,13 @@ pub(super) fn sign(folder: &Path, ca: &Path, days: u32) -> Result<(), CliError> 
     }
     // By these, the playbooks see that others may have founded a cluster.
     let nodes = authority.certified_nodes().map_err(from_issue)?;
-    files::write(
+    program::files::write(
         &folder.join("nodes.txt"),
         &nodes.iter().map(u64::to_string).collect::<Vec<_>>().join("\n"),
     )?;
     for (certificate, path, name) in issued {
         let path = path.with_extension("crt");
-        files::write(&path, &certificate)?;
+        program::files::write(&path, &certificate)?;
         show::line(format!("{}  {name}: {}", path.display(), rights_of(&name)));
         if stands_in(&name) {
             show::line(tr!("  it only stands in for a first payment, so it lasts one day"));
@@ -47,10 +47,10 @@ pub(super) fn sign(folder: &Path, ca: &Path, days: u32) -> Result<(), CliError> 
     let own = read(&ca.join("ca.crt"))?;
     let trusted = folder.join("ca.crt");
     if !trusted.exists() || !read(&trusted)?.contains(own.trim()) {
-        files::write(&trusted, &own)?;
+        program::files::write(&trusted, &own)?;
     }
     if ca.join("ca.crl").exists() {
-        files::write(&folder.join("ca.crl"), &read(&ca.join("ca.crl"))?)?;
+        program::files::write(&folder.join("ca.crl"), &read(&ca.join("ca.crl"))?)?;
     }
     show::line(tr!("fingerprint: {}", &digest(&list)[..32]));
     show::next_step(tr!(
@@ -88,7 +88,7 @@ fn check_line(folder: &Path, line: &str) -> Result<(PathBuf, Name), CliError> {
 
 /// Reads a text, also after it has passed through Windows.
 fn read(path: &Path) -> Result<String, CliError> {
-    let text = runtime::text::read_unicode(path).map_err(|error| io_error("read", path, &error))?;
+    let text = program::text::read_unicode(path).map_err(|error| io_error("read", path, &error))?;
     Ok(text.replace("\r\n", "\n"))
 }
 

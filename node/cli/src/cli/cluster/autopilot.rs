@@ -3,9 +3,9 @@
 use super::Operator;
 use crate::cli_error::CliError;
 use crate::config::value;
+use crate::connect::Nodes;
 use crate::remote::status::describe_autopilot;
-use operator::connect::Nodes;
-use operator::show::{self, Output};
+use crate::show::{self, Output};
 use proto::v1;
 use std::collections::BTreeMap;
 use std::time::Duration;

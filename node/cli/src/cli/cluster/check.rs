@@ -2,12 +2,12 @@
 
 use super::member;
 use crate::cli_error::{CliError, Exit};
+use crate::connect::{Connection, Nodes, connect, connect_to_node};
+use crate::show;
 use client::trust::Purpose;
 use futures::future::join_all;
-use operator::connect::{Connection, Nodes, connect, connect_to_node};
-use operator::show;
+use proto::provinces::NODE_IDS_PER_PROVINCE;
 use proto::v1::{Member, NodeStatus, Role, ServerInfoResponse, StatusResponse};
-use provinces::NODE_IDS_PER_PROVINCE;
 
 #[derive(Debug, clap::Args)]
 #[command(group(clap::ArgGroup::new("intended").required(true).multiple(true)))]

@@ -2,11 +2,11 @@
 
 use super::Operator;
 use crate::cli_error::{CliError, Exit};
+use crate::connect::Nodes;
+use crate::show::{self, Output};
 use node::offline::backup::Restore;
-use operator::connect::Nodes;
-use operator::show::{self, Output};
+use proto::provinces::node_label;
 use proto::v1::{self, Member, Reason};
-use provinces::node_label;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 use tonic::{Code, Status};

@@ -11,7 +11,7 @@ pub(super) struct Mask {
 impl Mask {
     /// The text without UUIDs, identity numbers, long hexadecimal numbers and blocks of PEM.
     pub(super) fn apply(&mut self, text: &str) -> String {
-        runtime::mask::replace_secrets(text, |secret| {
+        program::mask::replace_secrets(text, |secret| {
             let next = self.numbers.len() + 1;
             let number = self.numbers.entry(secret.to_ascii_lowercase().replace('-', "")).or_insert(next);
             format!("<hidden {number}>")

@@ -2,7 +2,7 @@
 
 use super::line::{CheckLine, Selection};
 use crate::cli_error::CliError;
-use files::{PartialFile, Target, already_exists, with_suffix, write_error};
+use program::files::{PartialFile, Target, already_exists, with_suffix, write_error};
 use ring::digest::{Context, SHA256};
 use std::fs;
 use std::path::PathBuf;
@@ -86,7 +86,7 @@ impl<'a> ExportWriter<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use files::sync_folder;
+    use program::files::sync_folder;
     use std::os::unix::fs::PermissionsExt;
     use std::path::Path;
 

@@ -1,12 +1,12 @@
 //! Writes and reads the lines of an export: one for each decided transaction, and the check line at the end.
 
 use crate::cli_error::{CliError, Exit};
+use crate::json;
+use crate::show::format_stamp;
 use client::{Caller, Decision, Entry, Outcome, Refused, v1};
-use i18n::relayed::FIELD;
 use ledger::Stamp;
 use node::wire::json::Malformed;
-use operator::json;
-use operator::show::format_stamp;
+use program::i18n::relayed::FIELD;
 use ring::digest::{Context, SHA256};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};

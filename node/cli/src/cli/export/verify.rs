@@ -2,13 +2,13 @@
 
 use super::line::{ExportLine, check_by_caller, malformed, read};
 use crate::cli_error::{CliError, Exit};
+use crate::json;
 use client::Caller;
 use client::proof::tree::TreeHash;
 use client::proof::{check_seal, may_sign_call, transaction_hash};
 use client::trust::{Authorities, Holder, ledger_of};
-use i18n::relayed::CONNECTION;
 use node::wire::json::Malformed;
-use operator::json;
+use program::i18n::relayed::CONNECTION;
 use prost_types::Timestamp;
 use proto::v1;
 use std::collections::{BTreeMap, HashSet};

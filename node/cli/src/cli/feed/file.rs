@@ -3,8 +3,8 @@
 
 use crate::cli_error::{CliError, Exit};
 use crate::remote::events::restored_error;
-use files::{io_error, replace, with_suffix, write_error};
 use node::offline::backup::Restore;
+use program::files::{io_error, replace, with_suffix, write_error};
 use serde::{Deserialize, Serialize};
 use std::fs::{self, File, TryLockError};
 use std::io;
@@ -121,9 +121,8 @@ impl FeedFile {
                 Cursor { source, from, next: from, bytes: 0, tail: String::new() }
             }
             None => {
-                return Err(
-                    files::already_exists(path).because(tr!("there is no {}", cursor_path(path).display()))
-                );
+                return Err(program::files::already_exists(path)
+                    .because(tr!("there is no {}", cursor_path(path).display())));
             }
         };
 

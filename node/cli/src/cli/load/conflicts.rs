@@ -1,13 +1,13 @@
 //! `gongji load conflicts`: the national agency reviews and decides what exports could not load.
 
 use crate::cli_error::{CliError, Exit};
+use crate::connect::{Nodes, connect};
 use crate::progress::Terminal;
+use crate::show::{self, Output};
 use client::Caller;
 use client::trust::Purpose;
 use load::update::conflicts::{Arbiter, Decision, Review};
 use load::{ClusterClock, Table, TableOptions, kinds};
-use operator::connect::{Nodes, connect};
-use operator::show::{self, Output};
 use serde_json::json;
 use std::path::PathBuf;
 use std::time::Duration;

@@ -9,14 +9,14 @@ mod folder;
 mod reporter;
 
 use crate::cli_error::{CliError, Exit};
+use crate::connect::Nodes;
 use crate::person_key::KeyArgs;
 use crate::remote::scope::ScopeArgs;
+use crate::show;
 use client::v1::ExportTable;
 use command::{Loader, Verdict};
 use export::Export;
 use folder::{Folder, Problem};
-use operator::connect::Nodes;
-use operator::show;
 use reporter::Reporter;
 use std::collections::BTreeSet;
 use std::path::PathBuf;

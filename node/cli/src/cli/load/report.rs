@@ -2,9 +2,9 @@
 
 use super::LoadArgs;
 use crate::cli_error::Exit;
+use crate::show::{self, Output};
 use comfy_table::Cell;
 use load::{LoadReport, RowSum, Table};
-use operator::show::{self, Output};
 use serde_json::json;
 use spreadsheet::sheet::ColumnType;
 use spreadsheet::yuan;

@@ -5,10 +5,10 @@ use super::{LoadArgs, Options, Prepared};
 use crate::cli::interrupted;
 use crate::cli_error::{CliError, Exit};
 use crate::progress::Terminal;
+use crate::show::{self, Output};
 use comfy_table::Cell;
 use load::update::{Change, ChangedPerson, ExportRow, UnknownPersons, Update, UpdateReport, UpdateTally};
 use load::{RowSum, Table};
-use operator::show::{self, Output};
 use serde_json::{Map, Value, json};
 use std::path::{Path, PathBuf};
 

@@ -1,6 +1,6 @@
 //! Shows the clearing lines of a month.
 
-use operator::show;
+use crate::show;
 use serde_json::Value;
 use spreadsheet::yuan;
 use statement::data::ClearingLine;

@@ -7,9 +7,9 @@ use super::{
 };
 use crate::cli_error::CliError;
 use crate::person_key::read_key;
+use crate::show;
 use gateway::PersonKey;
-use i18n::relayed::FIELD;
-use operator::show;
+use program::i18n::relayed::FIELD;
 use proto::v1;
 use serde_json::{Map, Value, json};
 use std::io::{self, IsTerminal};

@@ -2,7 +2,7 @@
 //! platform pays from the own account first.
 
 use super::rows;
-use operator::show;
+use crate::show;
 use serde_json::Value;
 use spreadsheet::yuan;
 

@@ -2,8 +2,8 @@
 //! is frozen for relatives, so no text here names a balance for it (rule `outside-spending`).
 
 use super::rows;
+use crate::show;
 use ledger::Stamp;
-use operator::show;
 use serde_json::{Map, Value};
 
 const ZERO: &str = "0.00";

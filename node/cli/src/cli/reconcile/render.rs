@@ -2,9 +2,9 @@
 
 use super::compare::{AMOUNT_COLUMNS, ComparisonResult, Parts, RowResult, RowTotals};
 use super::{DayTotals, Reconciliation, net, parts_from_proto};
+use crate::{json, show};
 use comfy_table::Cell;
-use i18n::half;
-use operator::{json, show};
+use program::i18n::half;
 use proto::v1;
 use serde_json::{Value, json};
 use spreadsheet::yuan;

@@ -1,12 +1,12 @@
 //! The reasons for which nothing of a file is entered.
 
 use crate::cli_error::{CliError, Exit};
+use crate::show::format_stamp;
 use client::v1::Restore;
 use client::{Client, KeyStatus};
 use gateway::reentry::{Doubt, Report, TillRow};
 use gateway::{PersonKey, check, ids};
 use ledger::Stamp;
-use operator::show::format_stamp;
 use std::collections::BTreeMap;
 
 pub(super) fn never_restored() -> CliError {

@@ -1,11 +1,11 @@
 //! The outcome of a transaction in words for people.
 
 use crate::cli_error::{CliError, Exit};
+use crate::{json, show};
 use client::v1::event::Kind;
 use client::v1::{Event, LegPaid, Reason, Skipped};
 use client::{Outcome, Receipt, Refused};
 use comfy_table::Cell;
-use operator::{json, show};
 
 /// The events of a transaction that was done, and its place in the ledger.
 pub fn done(receipt: &Receipt, caller: &str, is_forecast: bool) -> String {
@@ -67,12 +67,12 @@ fn payers(
     let mut add = |payer: String, amount: &str, remark: &str| {
         table.add_row([Cell::new(format!(" {payer}")), show::number(amount), Cell::new(remark)]);
     };
-    add(tr!("own account"), own, own_skipped.map(i18n::reason).unwrap_or_default());
+    add(tr!("own account"), own, own_skipped.map(program::i18n::reason).unwrap_or_default());
     for leg in legs {
         add(relative(&leg.relation), &leg.amount, &tr!("unused quota: {amount}", leg.unused));
     }
     for skipped in skipped {
-        add(relative(&skipped.relation), "0.00", i18n::reason(skipped.reason()));
+        add(relative(&skipped.relation), "0.00", program::i18n::reason(skipped.reason()));
     }
     let remark = if cash == "0.00" { String::new() } else { tr!("not covered: still to be paid") };
     add(tr!("in cash"), cash, &remark);
@@ -85,14 +85,14 @@ fn relative(relation: &str) -> String {
 
 /// The error for a refusal: its reason, what would have been possible, and the advice of the catalogue.
 pub fn refused(refused: &Refused, caller: &str, is_forecast: bool) -> CliError {
-    let reason = i18n::reason(refused.reason);
+    let reason = program::i18n::reason(refused.reason);
     let name = refused.text().name;
     let message = if is_forecast {
         tr!("would be refused: {reason} ({name})", reason, name)
     } else {
         tr!("refused: {reason} ({name})", reason, name)
     };
-    let mut error = CliError::new(Exit::Refused, message).next(i18n::hint(refused.reason));
+    let mut error = CliError::new(Exit::Refused, message).next(program::i18n::hint(refused.reason));
     if let Some(hint) = refused.hint.as_deref() {
         error = error.because(show::record(&json::without_defaults(hint)));
     }

@@ -8,8 +8,8 @@ use crate::scheme;
 use clap::builder::{NonEmptyStringValueParser, PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::error::ErrorKind;
 use clap::{Arg, ArgAction, ArgMatches, Command, FromArgMatches, Subcommand};
-use i18n::relayed::FIELD;
-use i18n::{chinese, chinese_value, is_chinese};
+use program::i18n::relayed::FIELD;
+use program::i18n::{chinese, chinese_value, is_chinese};
 use serde_json::{Value, json};
 use spreadsheet::yuan;
 
@@ -210,7 +210,7 @@ fn command(verb: &'static Verb) -> Command {
         command = command.alias(verb.name.as_str());
     }
     if let Some(example) = example(verb) {
-        command = command.after_help(runtime::help::examples_section([example.as_str()]));
+        command = command.after_help(program::help::examples_section([example.as_str()]));
     }
     if !is_chinese() {
         return command;
@@ -218,7 +218,7 @@ fn command(verb: &'static Verb) -> Command {
 
     // The API has no Chinese comments, but a Chinese name for each verb, field and value.
     let name = chinese(&verb.name).unwrap_or(&verb.summary);
-    runtime::help::localize(command).about(name).before_help(name).mut_args(|argument| {
+    program::help::localize(command).about(name).before_help(name).mut_args(|argument| {
         let field = verb.fields.iter().find(|field| argument.get_id() == field.flag.as_str());
         let other_help = if argument.get_id() == CLEAR { clear_help() } else { String::new() };
         argument.help(field.map_or(other_help, chinese_help))

@@ -207,7 +207,7 @@ fn every_verb_and_every_flag_has_help_in_both_languages() {
         program.find_subcommand("send").expect("the command").clone()
     };
     let english = send();
-    let chinese = i18n::in_chinese(send);
+    let chinese = program::i18n::in_chinese(send);
     let text = |text: Option<&clap::builder::StyledStr>| text.expect("a text").to_string();
     let is_chinese = |text: &str| text.starts_with(|letter| letter >= '\u{3000}') && !text.contains('_');
     for verb in offered_verbs() {

@@ -6,7 +6,7 @@
 use node::host::fault::Fault;
 use node::offline::data_dir::Expected;
 use node::{Node, Settings};
-use runtime::log;
+use program::log;
 use std::env;
 use std::net::SocketAddr;
 use std::os::unix::process::CommandExt;

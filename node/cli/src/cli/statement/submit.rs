@@ -5,16 +5,16 @@ mod totals;
 
 use super::super::submit;
 use crate::cli_error::{CliError, Exit, describe_client_error, exit_of};
+use crate::connect::Nodes;
+use crate::show::{self, Output};
 use client::v1::cluster_client::ClusterClient;
 use client::v1::transaction::Call;
 use client::v1::{self, Transaction};
 use client::{Caller, Client, Error, Outcome, Prepared, Reason, RequestId};
 use comfy_table::Cell;
 use futures::{StreamExt, TryStreamExt, stream};
-use i18n::relayed::FIELD;
 use node::host::clock::time_of_day;
-use operator::connect::Nodes;
-use operator::show::{self, Output};
+use program::i18n::relayed::FIELD;
 use serde_json::{Value, json};
 use spreadsheet::yuan;
 use statement::data::{ClearingLine, Parties};
@@ -267,8 +267,8 @@ fn state_after(answer: Result<Outcome, Error>, done: MarkState) -> Result<MarkSt
         Ok(Outcome::Done(_)) => done,
         Ok(Outcome::Refused(refused)) if refused.reason == Reason::LineConfirmed => MarkState::DoneBefore,
         Ok(Outcome::Refused(refused)) => {
-            let reason = i18n::reason(refused.reason);
-            let hint = i18n::hint(refused.reason);
+            let reason = program::i18n::reason(refused.reason);
+            let hint = program::i18n::hint(refused.reason);
             MarkState::Refused(tr!("{reason}. {hint}", reason, hint))
         }
         Ok(Outcome::Reversed { by, .. }) => MarkState::Refused(tr!("it was reversed at {by}", by)),

@@ -36,7 +36,7 @@ pub fn example(wanted: &str) -> Result<Cow<'static, str>, CliError> {
 
 /// An example with a new request id, if `submit` demands one for it.
 pub fn with_request_id(line: &str) -> String {
-    if operator::json::read(line).is_ok_and(|transaction| needs_request_id(&transaction)) {
+    if crate::json::read(line).is_ok_and(|transaction| needs_request_id(&transaction)) {
         line.replacen('{', &format!(r#"{{"request_id":"{}","#, RequestId::fresh()), 1)
     } else {
         line.to_owned()
@@ -75,12 +75,12 @@ mod tests {
         verbs.retain(|verb| !["genesis", "tick", "set_restrictions"].contains(&verb.as_str()));
         for verb in verbs {
             let line = example(&verb).unwrap_or_else(|error| panic!("submit/examples.jsonl: {error}"));
-            let read = operator::json::read::<v1::Transaction>(&line);
+            let read = crate::json::read::<v1::Transaction>(&line);
             assert!(read.is_ok() && !line.contains(":null"), "{line}: {read:?}");
         }
         let generated = generated_example("settle").expect("a verb");
         assert!(
-            operator::json::read::<v1::Transaction>(&generated).is_ok_and(|read| read.call.is_some()),
+            crate::json::read::<v1::Transaction>(&generated).is_ok_and(|read| read.call.is_some()),
             "{generated}"
         );
         assert!(example("setle").expect_err("no verb").why[0].contains("settle"));

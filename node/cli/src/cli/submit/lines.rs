@@ -1,12 +1,12 @@
 //! Reads the lines of the input as transactions.
 
 use super::keys::{LineKey, LineKeys};
+use crate::json;
 use client::v1::Transaction;
 use client::v1::transaction::Call;
 use client::{Prepared, RequestId};
 use encoding_rs::UTF_8;
 use node::wire::json::Malformed;
-use operator::json;
 use spreadsheet::text::{TextReader, is_blank};
 use std::io::{self, BufRead, BufReader, Read};
 use tokio::sync::mpsc;

@@ -1,11 +1,11 @@
 //! Counts the outcomes of lines, and formats their results.
 
 use crate::cli_error::Exit;
+use crate::json;
 use client::v1::Reason;
 use client::{Error, Outcome, Refused, RequestId};
-use i18n::relayed::FIELD;
-use i18n::{hint, reason};
-use operator::json;
+use program::i18n::relayed::FIELD;
+use program::i18n::{hint, reason};
 use serde_json::{Map, Value, json};
 
 /// The most refused lines that are explained to people. The results have all of them.

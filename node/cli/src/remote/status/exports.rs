@@ -1,7 +1,7 @@
 //! Renders the last outcomes of the daily exports, and of the comparisons of the books.
 
+use crate::show;
 use node::wire::stamp_from_proto;
-use operator::show;
 use prost_types::Timestamp;
 use proto::v1::{ExportStatus, ExportTable};
 use statement::data::LocalTime;

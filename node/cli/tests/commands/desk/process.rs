@@ -141,8 +141,8 @@ impl DeskProcess {
     pub fn browser_with(&self, cert_file: Option<&Path>) -> Browser {
         let key_file = cert_file.map(|file| file.with_extension("key"));
         let identity = cert_file.zip(key_file.as_deref());
-        let identity = identity.map(|(cert_file, key_file)| tls::Identity { cert_file, key_file });
-        let tls = tls::client_config(&self.folder.join("web.crt"), identity).expect("certificates");
+        let identity = identity.map(|(cert_file, key_file)| program::tls::Identity { cert_file, key_file });
+        let tls = program::tls::client_config(&self.folder.join("web.crt"), identity).expect("certificates");
         Browser { address: self.address.subscribe(), tls, headers: String::new() }
     }
 

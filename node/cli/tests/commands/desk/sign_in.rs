@@ -57,7 +57,7 @@ async fn staff_sign_in_with_their_own_certificate_or_through_the_proxy() {
     let chain =
         vec![CertificateDer::from_pem_file(desk.staff_authority.issue("chief")).expect("a certificate")];
     let other_key = PrivateKeyDer::from_pem_file(desk.folder.join("staff-li.key")).expect("a key");
-    let other_key = tls::provider().key_provider.load_private_key(other_key).expect("a key");
+    let other_key = program::tls::provider().key_provider.load_private_key(other_key).expect("a key");
     let mut copier = nobody;
     copier.tls.client_auth_cert_resolver =
         Arc::new(SingleCertAndKey::from(CertifiedKey::new(chain, other_key)));

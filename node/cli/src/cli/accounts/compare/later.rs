@@ -2,8 +2,8 @@
 
 use crate::cli_error::CliError;
 use crate::remote::events::EventPages;
+use crate::show;
 use client::{Client, v1};
-use operator::show;
 
 /// Visits the events after `index`, up to `listed_index`. Returns the index after which they begin: if a restore
 /// has taken `index` back, this is the last one that it has kept.

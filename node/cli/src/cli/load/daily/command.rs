@@ -2,10 +2,10 @@
 
 use super::export::{Export, is_complete};
 use crate::cli_error::{CliError, Exit};
+use crate::connect::Nodes;
 use client::v1::ExportTable;
-use files::io_error;
 use load::Scope;
-use operator::connect::Nodes;
+use program::files::io_error;
 use serde::Deserialize;
 use std::ffi::OsString;
 use std::fs::{self, File};
@@ -62,7 +62,7 @@ pub struct Loader {
 
 /// The words of a marker. None if it has anything but its flags and their numbers.
 fn marker_flags(marker: &Path) -> Option<Vec<String>> {
-    let text = runtime::text::read_unicode(marker).ok()?;
+    let text = program::text::read_unicode(marker).ok()?;
     let words: Vec<String> = text.replace('=', " ").split_whitespace().map(str::to_owned).collect();
     let is_flag = |word: &String| MARKER_FLAGS.contains(&word.as_str());
     // A number of more digits may be an identity number, which an error would repeat.
@@ -82,7 +82,7 @@ impl Loader {
             std::env::current_exe().map_err(|error| io_error("read", Path::new("gongji"), &error))?;
         let addresses = nodes.addresses.join(",");
         let scope_flag = if scope.is_province() { "--province" } else { "--area" };
-        let language = if i18n::is_chinese() { "zh" } else { "en" };
+        let language = if program::i18n::is_chinese() { "zh" } else { "en" };
         let flags = ["--addr", &addresses, scope_flag, &scope.code, "--lang", language];
         let mut flags = flags.map(OsString::from).to_vec();
         for (flag, path) in [("--certs", nodes.certs.as_deref()), ("--person-key", key)] {

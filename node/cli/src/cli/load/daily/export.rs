@@ -1,10 +1,10 @@
 //! An export that the job has taken. It has a folder of its own, which is named by that time and by the file.
 
 use crate::cli_error::CliError;
+use crate::show::format_stamp;
 use client::v1::{ExportTable, Loss};
-use files::with_suffix;
 use ledger::Stamp;
-use operator::show::format_stamp;
+use program::files::with_suffix;
 use std::ffi::{OsStr, OsString};
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
@@ -91,7 +91,7 @@ impl Export {
         if has_failed && self.was_loaded() {
             return Ok(());
         }
-        files::replace(
+        program::files::replace(
             &self.indexes(),
             &format!("{before} {after} {}\n", if has_failed { "failed" } else { "loaded" }),
         )

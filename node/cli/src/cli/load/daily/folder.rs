@@ -4,8 +4,8 @@
 use super::export::{Export, MARKER_SUFFIX, MAX_NAME_BYTES, format_time, is_complete, modified, table_of};
 use crate::cli_error::CliError;
 use client::v1::{ExportTable, Loss};
-use files::{io_error, with_suffix};
 use node::host::clock::time_of_day;
+use program::files::{io_error, with_suffix};
 use std::ffi::{OsStr, OsString};
 use std::fs::{self, DirBuilder, File, Permissions, TryLockError};
 use std::os::unix::ffi::OsStrExt;
@@ -74,7 +74,7 @@ fn has_rested(path: &Path, time: Duration) -> bool {
 
 impl Folder {
     pub fn open(path: &Path) -> Result<Folder, CliError> {
-        runtime::require_owner(path)?;
+        program::require_owner(path)?;
         let path = fs::canonicalize(path).map_err(|error| io_error("read", path, &error))?;
         let place = path.display();
         if path.metadata().is_ok_and(|metadata| metadata.is_dir() && metadata.mode() & OTHERS != 0) {

@@ -1,6 +1,7 @@
 //! Tells the ledger what the job's commands do not report themselves (rule `person-export`).
 
 use crate::cli_error::{CliError, Exit};
+use crate::connect::{Nodes, RESPONSE_TIMEOUT, connect};
 use crate::person_key::{self, KeyArgs};
 use client::trust::Purpose;
 use client::v1::{ExportTable, Loss, ProgramReport, ReportExport, ReportRepeated, Restore};
@@ -9,7 +10,6 @@ use ledger::level;
 use ledger::query::catch_up::MAX_WAIT_FOR_BILLS;
 use load::Scope;
 use node::host::clock::time_of_day;
-use operator::connect::{Nodes, RESPONSE_TIMEOUT, connect};
 use std::time::SystemTime;
 
 /// The job's name on its province's checklist.
@@ -95,7 +95,9 @@ impl Reporter {
         }
         match self.client.call(report).send().await? {
             Outcome::Done(_) | Outcome::Reversed { .. } => Ok(()),
-            Outcome::Refused(refused) => Err(CliError::new(Exit::Differs, i18n::reason(refused.reason))),
+            Outcome::Refused(refused) => {
+                Err(CliError::new(Exit::Differs, program::i18n::reason(refused.reason)))
+            }
             Outcome::Unknown(_) => Err(CliError::new(Exit::Unknown, tr!("the outcome is unknown"))),
         }
     }

@@ -1,9 +1,9 @@
 //! Adds up marked lines as the signed sheets do: by direction, and by the other province.
 
+use crate::show;
 use comfy_table::Cell;
-use i18n::half;
 use ledger::Province;
-use operator::show;
+use program::i18n::half;
 use serde_json::{Value, json};
 use spreadsheet::text::english_part;
 use spreadsheet::yuan;

@@ -1,0 +1,30 @@
+//! The flags, values, settings, paths and fields that a release has removed, so that an older script gets the step to take.
+
+use crate::tr;
+
+/// Each removed name, with what takes its place.
+const REMOVED: [(&str, Option<&str>); 11] = [
+    ("--bridge-freezes", None),
+    ("--forecast", Some("--dry-run")),
+    // The policy of `gongji scheme policy`.
+    ("2026", Some("2026-01")),
+    ("max_request_mib", Some("max_request_size = \"64MiB\"")),
+    ("monitor_listen", Some("monitor.listen")),
+    ("timeout_seconds", Some("timeout = \"10s\"")),
+    ("lag_seconds", Some("max_lag = \"30s\"")),
+    // A gateway's answered as `/livez`, and a bridge's as `/readyz`.
+    ("/healthz", Some("/livez (gateway), /readyz (bridge)")),
+    // The fields of `gongji risks -o json`.
+    (".risks", Some("aid")),
+    (".clusters", Some("aid")),
+    (".total", Some("aid")),
+];
+
+/// Says what to do without a name. None unless it was removed.
+pub fn step(name: &str) -> Option<String> {
+    let (_, successor) = REMOVED.iter().find(|(removed, _)| *removed == name)?;
+    Some(match successor {
+        Some(successor) => tr!("{name} was removed: use {successor}", name, successor),
+        None => tr!("{name} was removed: leave it out", name),
+    })
+}
