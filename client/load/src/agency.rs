@@ -6,7 +6,6 @@ use client::v1::event::Kind;
 use client::v1::transaction::Call;
 use client::{Client, Consistency, Error, Outcome, Prepared, Read, Receipt, Refused, RequestId, v1};
 use futures::{StreamExt, TryStreamExt, stream};
-use host::clock::time_of_day;
 use ledger::rules::insurer::Present;
 use ledger::{Day, Stamp};
 use program::i18n::{hint, reason};
@@ -73,7 +72,7 @@ impl ClusterClock {
     /// The clock of a node that has just sent this response. A response without a time gives this machine's clock.
     pub fn of(info: &v1::ServerInfoResponse) -> ClusterClock {
         let time = info.time.and_then(|time| SystemTime::try_from(time).ok());
-        ClusterClock { time: time.unwrap_or_else(time_of_day), read_at: Instant::now() }
+        ClusterClock { time: time.unwrap_or_else(SystemTime::now), read_at: Instant::now() }
     }
 
     /// A new request id with the cluster's present time.

@@ -79,7 +79,7 @@ impl Findings {
             }
         }
         drop(progress);
-        if newest.unwrap_or(table.exported_at()) > host::clock::time_of_day() + MAX_AHEAD {
+        if newest.unwrap_or(table.exported_at()) > SystemTime::now() + MAX_AHEAD {
             let message = tr!("the time of {} lies in the future; nothing was sent", table.path.display());
             return Err(CliError::new(Exit::Differs, message).next(tr!("correct exported_at, or the clock")));
         }
