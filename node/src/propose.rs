@@ -37,7 +37,7 @@ use proto::v1::Reason;
 use queue::{Group, Queue, answer_waiters};
 use screening::Screening;
 use state::State;
-use state::batch::{Answers, Batch, SealedTransactions};
+use state::batch::{Answers, Batch, SignedTransactions};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -63,7 +63,7 @@ pub enum ProposeError {
     Overloaded,
     /// Their senders must sign them. Nothing was proposed.
     #[error("the message is not signed by its sender")]
-    NotSealed,
+    NotSigned,
     /// No leader was found in time. Nothing was proposed.
     #[error("the cluster has no leader now")]
     NoLeader,
@@ -80,7 +80,7 @@ impl ProposeError {
     pub(crate) fn reason(&self) -> Reason {
         match self {
             ProposeError::Overloaded => Reason::Overloaded,
-            ProposeError::NotSealed => Reason::SealMissing,
+            ProposeError::NotSigned => Reason::SealMissing,
             ProposeError::NoLeader | ProposeError::NotLeader(_) => Reason::NoLeader,
             ProposeError::Unknown => Reason::OutcomeUnknown,
         }
@@ -90,7 +90,7 @@ impl ProposeError {
     fn from_leader_status(status: &Status) -> ProposeError {
         match status::reason_of(status) {
             Some(Reason::Overloaded) => ProposeError::Overloaded,
-            Some(Reason::SealMissing) => ProposeError::NotSealed,
+            Some(Reason::SealMissing) => ProposeError::NotSigned,
             // This node was removed from the cluster.
             Some(Reason::MemberUnknown) => ProposeError::NoLeader,
             _ if status::never_connected(status) => ProposeError::NoLeader,
@@ -157,7 +157,7 @@ impl Proposer {
     }
 
     /// Decides up to [`BATCH_MAX`] transactions in order. Returns their answers in the same order.
-    pub async fn submit(&self, transactions: impl Into<SealedTransactions>) -> Decision {
+    pub async fn submit(&self, transactions: impl Into<SignedTransactions>) -> Decision {
         self.submit_admitted(transactions.into(), None).await
     }
 
@@ -174,7 +174,7 @@ impl Proposer {
     /// Decides transactions like [`submit`](Self::submit), with the result of [`admit_early`](Self::admit_early).
     pub(crate) async fn submit_admitted(
         &self,
-        content: SealedTransactions,
+        content: SignedTransactions,
         admission: Option<Admission>,
     ) -> Decision {
         let admission = match admission {
@@ -188,7 +188,7 @@ impl Proposer {
     /// gathered from short messages are no bulk load, however many they are.
     pub async fn submit_forwarded(
         &self,
-        content: SealedTransactions,
+        content: SignedTransactions,
         is_from_short_messages: bool,
     ) -> Decision {
         let lane = if is_from_short_messages {
@@ -200,14 +200,14 @@ impl Proposer {
         self.decide(content, admission, Submitter::Peer).await
     }
 
-    fn admit(&self, content: &SealedTransactions, lane: Lane) -> Result<Admission, ProposeError> {
+    fn admit(&self, content: &SignedTransactions, lane: Lane) -> Result<Admission, ProposeError> {
         self.admission.admit(lane, content.transactions.len()).ok_or(ProposeError::Overloaded)
     }
 
     /// Decides a message in one log entry, or in several if it is too long.
     async fn decide(
         &self,
-        content: SealedTransactions,
+        content: SignedTransactions,
         admission: Admission,
         submitter: Submitter,
     ) -> Decision {
@@ -247,7 +247,7 @@ impl Proposer {
     /// enrolment in one part, and the credit in the next one would be refused for good.
     async fn decide_in_parts(
         &self,
-        content: SealedTransactions,
+        content: SignedTransactions,
         lane: Lane,
         submitter: Submitter,
     ) -> Decision {
@@ -256,7 +256,7 @@ impl Proposer {
         while remaining.len() > 0 {
             let transactions: Vec<_> = remaining.by_ref().take(self.admission.max_entry_len(lane)).collect();
             let senders = content.senders.slice(answers.len(), transactions.len());
-            let part = SealedTransactions { transactions, seals: Vec::new(), senders };
+            let part = SignedTransactions { transactions, seals: Vec::new(), senders };
             match self.queues[lane as usize].decide(part, submitter).await {
                 Ok(more) => answers.extend_from_slice(&more),
                 Err(error) if answers.is_empty() => return Err(error),
@@ -288,7 +288,7 @@ struct Encoded {
 impl Forwarder {
     /// Makes a log entry. It has no senders below their rule level, because an older member could not read it. Only the
     /// leader decides this: a follower may lag, and would let transactions through without their senders.
-    fn batch(&self, stamp: Stamp, mut content: SealedTransactions) -> Batch {
+    fn batch(&self, stamp: Stamp, mut content: SignedTransactions) -> Batch {
         if self.state.rule_level() < level::SENDERS {
             content.senders = Senders::default();
         }
@@ -337,7 +337,7 @@ impl Forwarder {
                     Ok(answers)
                 }
                 // This node has lost leadership. The next leader decides, by the same request ids.
-                Ok(Err(not_leader)) => match batch.sealed() {
+                Ok(Err(not_leader)) => match batch.signed() {
                     Ok((_, content)) => self.forward(content, lane, submitter, not_leader.discarded).await,
                     Err(_) => Err(ProposeError::Unknown),
                 },
@@ -355,7 +355,7 @@ impl Forwarder {
     /// unknown until a leader has answered.
     async fn forward(
         &self,
-        content: &SealedTransactions,
+        content: &SignedTransactions,
         lane: Lane,
         submitter: Submitter,
         was_in_log: bool,
@@ -384,7 +384,7 @@ impl Forwarder {
                 };
                 match attempt {
                     Err(ProposeError::Unknown) => is_outcome_unknown = true,
-                    Err(error @ (ProposeError::Overloaded | ProposeError::NotSealed)) => {
+                    Err(error @ (ProposeError::Overloaded | ProposeError::NotSigned)) => {
                         // After an unknown outcome, the caller must not hear that nothing was proposed.
                         if !is_outcome_unknown {
                             return Err(error);
@@ -408,7 +408,7 @@ impl Forwarder {
     }
 
     /// Proposes transactions to this node's own log, and waits for the answers.
-    async fn propose_locally(&self, content: &SealedTransactions) -> Decision {
+    async fn propose_locally(&self, content: &SignedTransactions) -> Decision {
         let Some(stamp) = self.consensus.stamp().await else { return Err(ProposeError::NoLeader) };
         let batch = self.batch(stamp, content.clone());
         let proposal = self.consensus.propose(batch).await.map_err(|_| ProposeError::Unknown)?;

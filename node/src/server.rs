@@ -8,7 +8,7 @@ mod recovery;
 mod wiring;
 
 use crate::console::{self, ConsoleSettings};
-use crate::health::admin_log::AdminLog;
+use crate::health::audit_log::AuditLog;
 use crate::health::start_progress::StartProgress;
 use crate::offline::data_dir::{DataDir, Expected};
 use crate::propose::Proposer;
@@ -20,7 +20,7 @@ use crate::read::Reads;
 use crate::service::shared::{Addresses, Shared};
 use crate::service::starting::{LentFiles, StartingNode};
 use crate::service::{cluster::ClusterService, ledger::LedgerService, peer::PeerService, serve};
-use crate::tasks::trail;
+use crate::tasks::audit_log;
 use crate::trust::certificate::Certificate;
 use client::trust::Keyring;
 use futures::future::BoxFuture;
@@ -122,11 +122,11 @@ impl Node {
         let (data_dir, starting) = open_data_dir(&settings, ports.addresses, progress, connect).await?;
 
         // The ports have a task of their own, because replaying the log blocks this one. It ends when `started` is dropped.
-        let admin_log = Arc::new(AdminLog::open(&settings.data_dir));
+        let audit_log = Arc::new(AuditLog::open(&settings.data_dir));
         let (started, has_started) = oneshot::channel::<()>();
         let keyring = starting.pool.certificate().map(|certificate| certificate.keyring());
-        let connections = ports.accept(&settings, keyring, &admin_log);
-        let serving = host::spawn(connections.serve_start(starting.clone(), admin_log.clone(), has_started));
+        let connections = ports.accept(&settings, keyring, &audit_log);
+        let serving = host::spawn(connections.serve_start(starting.clone(), audit_log.clone(), has_started));
 
         let console = settings.console.clone();
         let node = async {
@@ -135,8 +135,8 @@ impl Node {
             storage
                 .state
                 .set_part_fetcher(move |membership, part| pool.fetch_part_blocking(membership, part));
-            admin_log.record(&format!("node/{}", settings.node), "start", env!("CARGO_PKG_VERSION"));
-            wiring::assemble(settings, storage, &starting, Some(admin_log)).await
+            audit_log.record(&format!("node/{}", settings.node), "start", env!("CARGO_PKG_VERSION"));
+            wiring::assemble(settings, storage, &starting, Some(audit_log)).await
         };
         let node = node.await;
         drop(started);
@@ -287,8 +287,8 @@ impl Node {
         if let Err(why) = self.shared.consensus.transfer_leadership(None, TRANSFER_TIMEOUT).await {
             tracing::info!(why, "leadership was not handed over");
         }
-        if let Some(admin_log) = &self.shared.admin_log {
-            admin_log.record(&format!("node/{}", self.id()), "stop", "in good order");
+        if let Some(audit_log) = &self.shared.audit_log {
+            audit_log.record(&format!("node/{}", self.id()), "stop", "in good order");
         }
 
         self.stop.send_replace(true);
@@ -297,8 +297,8 @@ impl Node {
             self.servers.iter().for_each(Task::abort);
         }
 
-        if let Some(admin_log) = &self.shared.admin_log {
-            trail::sign(admin_log.clone(), &self.shared.pool).await;
+        if let Some(audit_log) = &self.shared.audit_log {
+            audit_log::sign(audit_log.clone(), &self.shared.pool).await;
         }
         self.shared.consensus.shutdown().await;
         let state = self.shared.state.clone();

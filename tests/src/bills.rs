@@ -3,7 +3,7 @@
 
 use client::v1::event::Kind;
 use client::v1::transaction::Call;
-use client::{Decision, Entry, Outcome, Receipt, Yuan};
+use client::{Decision, Entry, Outcome, Success, Yuan};
 use ledger::id::{Institution, Reference};
 use ledger::query::bill;
 use ledger::state::Issuer;
@@ -88,7 +88,7 @@ impl BillChecker {
     }
 
     fn follow(&mut self, decision: &Decision) {
-        let Outcome::Done(receipt) = &decision.outcome else { return };
+        let Outcome::Done(success) = &decision.outcome else { return };
         let transaction = decision.transaction.as_ref().expect("the entries have their transactions");
         match &transaction.call {
             Some(Call::FundQuota(call)) => {
@@ -101,24 +101,24 @@ impl BillChecker {
                     && let ledger::Call::ReviseBill(call) = &decided.call
                 {
                     let asked = Bill { revision: call.revision, aid: call.amount.get().into() };
-                    self.revise((institution, call.bill), asked, call.exact, receipt);
+                    self.revise((institution, call.bill), asked, call.exact, success);
                 }
             }
             _ => {}
         }
     }
 
-    fn revise(&mut self, key: (Institution, Reference), asked: Bill, is_exact: bool, receipt: &Receipt) {
+    fn revise(&mut self, key: (Institution, Reference), asked: Bill, is_exact: bool, success: &Success) {
         let before = self.bills.get(&key).copied().unwrap_or_default();
-        let moved: i128 = events(receipt).map(aid_moved).sum();
+        let moved: i128 = events(success).map(aid_moved).sum();
         let after = Bill { revision: before.revision.max(asked.revision), aid: before.aid + moved };
         self.bills.insert(key, after);
 
         let answer =
-            receipt.bill_revised().map(|answer| Bill { revision: answer.revision, aid: fen(&answer.aid) });
+            success.bill_revised().map(|answer| Bill { revision: answer.revision, aid: fen(&answer.aid) });
         if !before.may_become(after, asked, is_exact) || answer != Some(after) {
             self.violations.push(format!(
-                "bill {} was {before:?}, is asked to be {asked:?}, and becomes {after:?}: {receipt:?}",
+                "bill {} was {before:?}, is asked to be {asked:?}, and becomes {after:?}: {success:?}",
                 key.1.as_str()
             ));
         }
@@ -129,7 +129,7 @@ impl BillChecker {
             (Ordering::Greater, Ordering::Equal) => return,
             (Ordering::Greater, Ordering::Less) if after.aid == 0 => Case::Cancelled,
             (Ordering::Greater, Ordering::Less) => Case::RefundedInPart,
-            (Ordering::Greater, Ordering::Greater) => match receipt.settled() {
+            (Ordering::Greater, Ordering::Greater) => match success.settled() {
                 Some(paid) if paid.legs.iter().any(|leg| self.funded.contains(&leg.relation)) => {
                     Case::PaidExternally
                 }
@@ -141,8 +141,8 @@ impl BillChecker {
     }
 }
 
-fn events(receipt: &Receipt) -> impl Iterator<Item = &Kind> {
-    receipt.events.iter().filter_map(|event| event.kind.as_ref())
+fn events(success: &Success) -> impl Iterator<Item = &Kind> {
+    success.events.iter().filter_map(|event| event.kind.as_ref())
 }
 
 /// The fen that an event takes from relatives. It is negative for a refund.
@@ -187,8 +187,8 @@ mod tests {
             v1::BillRevised { revision: answer.0, aid: yuan(answer.1).to_string(), recovered: None };
         let events = [money, Kind::BillRevised(revised)].map(|kind| v1::Event { kind: Some(kind) }).to_vec();
         let request_id = transaction.request_id.parse().expect("a request id");
-        let receipt = Receipt { request_id, index: 1, place: 0, repeated: false, events };
-        Decision { caller, outcome: Outcome::Done(receipt), transaction: Some(transaction) }
+        let success = Success { request_id, index: 1, place: 0, repeated: false, events };
+        Decision { caller, outcome: Outcome::Done(success), transaction: Some(transaction) }
     }
 
     /// Follows a bill whose second revision has paid 500 fen, and then this one.

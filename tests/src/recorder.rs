@@ -1,6 +1,6 @@
 //! A client that records every call in the history, and the fixture of a workload.
 
-use client::{Call, Caller, Client, Error, Outcome, Reason, Verb};
+use client::{Call, Caller, Client, Error, Outcome, Reason, TransactionType};
 use parking_lot::Mutex;
 use std::sync::Arc;
 use testbed::history::{Expect, History, OpId};
@@ -93,15 +93,15 @@ impl Recorder {
     }
 
     /// Submits a transaction until its outcome is known. It must be done.
-    pub async fn expect_done<V: Verb>(
+    pub async fn expect_done<V: TransactionType>(
         &self,
         caller: &Caller,
         call: impl FnOnce(&Client) -> Call<V>,
-    ) -> client::Receipt {
+    ) -> client::Success {
         let call = call(&self.client.acting_as(caller.clone()));
         let op = self.history.begin(call.transaction(), Expect::Done);
         match self.history.resolve(&self.client, &[op]).await.as_deref() {
-            Ok([Outcome::Done(receipt)]) => receipt.clone(),
+            Ok([Outcome::Done(success)]) => success.clone(),
             other => panic!("the setup failed: {other:?}"),
         }
     }

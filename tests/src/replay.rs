@@ -85,7 +85,7 @@ impl ReferenceLedger {
     fn apply(&mut self, record: &JournalRecord) -> Result<(), String> {
         let index = record.index;
         let (stamp, sealed) =
-            record.batch.sealed().map_err(|error| format!("entry {index} does not decode: {error}"))?;
+            record.batch.signed().map_err(|error| format!("entry {index} does not decode: {error}"))?;
         if record.stamp < self.stamp {
             self.violations.push(format!("ledger time goes back in entry {index}, from {}", self.stamp));
         }

@@ -152,9 +152,9 @@ impl Worker {
         if is_payment {
             self.payments.push(op);
         }
-        if let Ok(Outcome::Done(receipt)) = reply {
+        if let Ok(Outcome::Done(success)) = reply {
             let sent = self.recorder.history.transaction(op);
-            self.traffic.record_done(&sent, receipt.index, receipt.place);
+            self.traffic.record_done(&sent, success.index, success.place);
         }
     }
 

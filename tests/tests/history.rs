@@ -66,7 +66,7 @@ impl Absence {
         let entries = stream_of(cluster, cluster.others(absent)[0], last).await.entries;
         // A repeated request is no decision, so some entries have none in their first place.
         let is_first =
-            |decision: &Decision| matches!(&decision.outcome, Outcome::Done(receipt) if receipt.place == 0);
+            |decision: &Decision| matches!(&decision.outcome, Outcome::Done(success) if success.place == 0);
         let missed =
             entries.iter().find(|entry| entry.index > before + 10 && entry.decisions.iter().any(is_first));
         Absence { absent, missed: missed.expect("an entry").index, last, scenario }

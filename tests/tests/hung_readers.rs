@@ -88,7 +88,7 @@ async fn pay(client: &Client, family: &Family, count: usize) -> u64 {
         .map(|_| desk.settle(&family.beneficiary, &code, yuan(1)).quota_first().prepare())
         .collect();
     let indexes = desk.submit_batch(&batch).await.into_iter().map(|outcome| match outcome {
-        Ok(Outcome::Done(receipt)) => receipt.index,
+        Ok(Outcome::Done(success)) => success.index,
         other => panic!("a payment has failed: {other:?}"),
     });
     indexes.max().expect("at least one payment")

@@ -2,7 +2,7 @@
 //! Nothing that was acknowledged with its help may be lost.
 
 use client::v1::{HandOverRequest, Insurance, ServerInfoRequest};
-use client::{Caller, Client, Receipt};
+use client::{Caller, Client, Success};
 use proto::v1::peer_client::PeerClient;
 use proto::v1::{NodeStatusRequest, PeerHeader, Promise};
 use std::fs;
@@ -61,7 +61,7 @@ async fn enrolled(cluster: &Cluster) -> Recorder {
 }
 
 /// Pays 500 yuan into the account.
-async fn credit(recorder: &Recorder) -> Receipt {
+async fn credit(recorder: &Recorder) -> Success {
     let credit = |client: &Client| client.credit_account(PERSON, yuan(50_000), "2026-12");
     recorder.expect_done(&Caller::agency(AREA), credit).await
 }

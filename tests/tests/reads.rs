@@ -3,7 +3,7 @@
 use client::v1::consistency::Level;
 use client::v1::query_client::QueryClient;
 use client::v1::{Consistency as ProtoConsistency, GetPersonRequest};
-use client::{Caller, Client, Consistency, Error, Outcome, Prepared, Reason, Receipt};
+use client::{Caller, Client, Consistency, Error, Outcome, Prepared, Reason, Success};
 use futures::future::join_all;
 use std::net::SocketAddr;
 use testbed::cluster::CONVERGE_TIMEOUT;
@@ -25,7 +25,7 @@ fn with_learner() -> Options {
 const NODES: [usize; 4] = [0, 1, 2, 3];
 
 /// Credits one fen through one node.
-async fn credit(scenario: &Scenario, through: &Client) -> Receipt {
+async fn credit(scenario: &Scenario, through: &Client) -> Success {
     let family = &scenario.fixture.families[0];
     let recorder = Recorder::new(through, &scenario.history);
     let agency = Caller::agency(family.donor_area);
@@ -58,10 +58,10 @@ fn every_read_level_holds_on_every_node() {
         let mut seen_locally = [0; NODES.len()];
         for round in 1..=24 {
             // Every node accepts writes, and forwards them.
-            let receipt = credit(&scenario, &clients[round % NODES.len()]).await;
+            let success = credit(&scenario, &clients[round % NODES.len()]).await;
             let wanted = start + 2 * round as u64 - 1;
             let level =
-                if round % 2 == 0 { Consistency::Linearizable } else { Consistency::AtLeast(receipt.index) };
+                if round % 2 == 0 { Consistency::Linearizable } else { Consistency::AtLeast(success.index) };
             // The reads follow the answer at once, so a node that lags must wait.
             let fresh: Vec<Client> = clients.iter().map(|client| client.reading(level)).collect();
             let answers = join_all(fresh.iter().map(|client| credited(&scenario, client))).await;
@@ -69,10 +69,10 @@ fn every_read_level_holds_on_every_node() {
                 let Credited { amount, index, node } = answer.expect("an answer");
                 let id = scenario.cluster.nodes[node_index].id;
                 assert_eq!((amount, node), (wanted, id), "{level:?} at node {node_index} in round {round}");
-                assert!(index >= receipt.index, "{level:?} shows {index}, behind {}", receipt.index);
+                assert!(index >= success.index, "{level:?} shows {index}, behind {}", success.index);
             }
             // A local read may be old. It names its index, and never goes back.
-            let receipt = credit(&scenario, &clients[(round + 1) % NODES.len()]).await;
+            let success = credit(&scenario, &clients[(round + 1) % NODES.len()]).await;
             let wanted = wanted + 1;
             for node_index in NODES {
                 let local = clients[node_index].reading(Consistency::Local);
@@ -86,7 +86,7 @@ fn every_read_level_holds_on_every_node() {
                 );
                 assert_eq!(
                     amount == wanted,
-                    index >= receipt.index,
+                    index >= success.index,
                     "the header's index is not what was read"
                 );
                 seen_locally[node_index] = amount;
@@ -116,19 +116,19 @@ fn a_future_index_is_an_error_and_receipts_are_found() {
         }
 
         // Every node finds a receipt by its id, and none for an unused id.
-        let receipt = credit(&scenario, &scenario.cluster.client(0)).await;
+        let success = credit(&scenario, &scenario.cluster.client(0)).await;
         let agency = Caller::agency(scenario.fixture.families[0].donor_area);
         for node_index in NODES {
             let client = scenario.cluster.client_of(node_index).acting_as(agency.clone());
-            let found = client.receipt(receipt.request_id).await.expect("an answer");
-            let expected = Receipt { repeated: true, ..receipt.clone() };
+            let found = client.receipt(success.request_id).await.expect("an answer");
+            let expected = Success { repeated: true, ..success.clone() };
             assert_eq!(found, Some(Outcome::Done(expected)), "at node {node_index}");
             let nothing = client.receipt(client::RequestId::fresh()).await;
             assert!(matches!(nothing, Ok(None)), "at node {node_index}: {nothing:?}");
             // Ids of different callers are independent.
             let other = scenario.cluster.client_of(node_index).acting_as(Caller::agency(AREAS[1]));
             assert_eq!(
-                other.receipt(receipt.request_id).await.expect("an answer"),
+                other.receipt(success.request_id).await.expect("an answer"),
                 None,
                 "at node {node_index}"
             );
@@ -180,7 +180,7 @@ fn a_paused_leader_serves_no_stale_reads() {
                 None
             })
             .await;
-            let receipt = credit(&scenario, &scenario.cluster.client_of(leader)).await;
+            let success = credit(&scenario, &scenario.cluster.client_of(leader)).await;
             // The reads are sent while the old leader is paused. It answers them when it continues,
             // and still believes that it leads.
             let reads = join_all((0..PENDING_READS).map(|_| credited(&scenario, &old)));
@@ -200,7 +200,7 @@ fn a_paused_leader_serves_no_stale_reads() {
                     amount,
                     before + 1,
                     "round {round}: a stale read at index {index}, expected {}",
-                    receipt.index
+                    success.index
                 );
             }
         }
@@ -233,7 +233,7 @@ fn one_request_through_all_nodes_at_once_is_done_once() {
             let replies = join_all(attempts).await;
             let firsts = replies
                 .iter()
-                .filter(|reply| matches!(reply, Ok(Outcome::Done(receipt)) if !receipt.repeated));
+                .filter(|reply| matches!(reply, Ok(Outcome::Done(success)) if !success.repeated));
             let firsts = firsts.count();
             assert!(
                 firsts <= 1,

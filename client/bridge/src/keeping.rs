@@ -41,7 +41,7 @@ pub enum Task {
 impl Task {
     /// True if the task may call the book, and false if it must wait. Fails if it must end.
     pub fn may_book(self, ledger: &Ledger, status: &LedgerStatus) -> Result<bool> {
-        match (self, status.is_outside()) {
+        match (self, status.is_externally_held()) {
             (Task::Service | Task::Command, true) | (Task::HandBack, false) => Ok(true),
             (Task::Service, false) => Ok(false),
             (Task::Command, false) => Err(ledger_keeps_accounts(&ledger.province)),
@@ -71,7 +71,7 @@ pub fn millis(time: SystemTime) -> u64 {
 
 /// True if the accounts are externally held by a later changeover than the one at this time, which the ledger still has.
 pub async fn have_come_back(ledger: &Ledger, status: &LedgerStatus, changeover_ms: u64) -> Result<bool> {
-    if !status.is_outside() || millis(status.since()) <= changeover_ms {
+    if !status.is_externally_held() || millis(status.since()) <= changeover_ms {
         return Ok(false);
     }
     let versions =
@@ -110,7 +110,7 @@ pub async fn wait_for_keeping(ledger: &Ledger, keeping: AccountKeeping) -> Resul
     let mut has_logged = false;
     loop {
         let status = ledger.status().await?;
-        if status.is_outside() == outside {
+        if status.is_externally_held() == outside {
             return Ok(status);
         }
         let Some(until) = status.until() else {

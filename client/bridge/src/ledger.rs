@@ -47,7 +47,7 @@ pub struct LedgerStatus {
 #[derive(Clone, Copy, Debug)]
 struct KeeperChange {
     from: SystemTime,
-    is_outside: bool,
+    is_externally_held: bool,
 }
 
 /// The facts that any node can tell without a quorum.
@@ -70,8 +70,8 @@ impl LedgerStatus {
         self.changes.iter().rfind(|change| change.from <= self.time)
     }
 
-    pub fn is_outside(&self) -> bool {
-        self.last_change().is_some_and(|change| change.is_outside)
+    pub fn is_externally_held(&self) -> bool {
+        self.last_change().is_some_and(|change| change.is_externally_held)
     }
 
     /// The time since which the accounts have their keeper.
@@ -90,8 +90,9 @@ fn changes(versions: &[AccountKeepingVersion]) -> Vec<KeeperChange> {
     let mut changes: Vec<KeeperChange> = Vec::new();
     for same_date in versions.chunk_by(|first, second| first.effective == second.effective) {
         let version = &same_date[same_date.len() - 1];
-        if version.outside != changes.last().is_some_and(|change| change.is_outside) {
-            changes.push(KeeperChange { from: time_of(version.effective), is_outside: version.outside });
+        if version.outside != changes.last().is_some_and(|change| change.is_externally_held) {
+            changes
+                .push(KeeperChange { from: time_of(version.effective), is_externally_held: version.outside });
         }
     }
     changes
@@ -269,7 +270,7 @@ pub async fn check_ledger(
     for node in &settings.ledger.nodes {
         print(check_node(settings, node, &status.cluster).await?);
     }
-    print(if status.is_outside() {
+    print(if status.is_externally_held() {
         tr!("ledger: at index {}, the accounts are outside", status.index)
     } else {
         tr!("ledger: at index {}, the accounts are inside", status.index)

@@ -87,7 +87,7 @@ impl BridgeState {
     }
 
     fn ledger_keeps_accounts(&self) -> bool {
-        self.ledger_status.as_ref().is_some_and(|status| !status.is_outside())
+        self.ledger_status.as_ref().is_some_and(|status| !status.is_externally_held())
     }
 
     /// The age of the oldest entry that is due and not booked, as far as it is known.

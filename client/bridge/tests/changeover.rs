@@ -5,7 +5,7 @@ use crate::province::{Province, accounts, book};
 use crate::{WAIT_TIMEOUT, mistakes, run, until};
 use client::v1::transaction::Call;
 use client::v1::{self, ApplicationState, DeclineReason};
-use client::{Caller, Receipt};
+use client::{Caller, Success};
 use rustix::process::Signal;
 use std::collections::BTreeSet;
 use workload::Family;
@@ -30,7 +30,7 @@ impl Story<'_> {
     }
 
     /// Returns a refund, which the ledger retains for the rest of the story.
-    async fn take_over(&self) -> Receipt {
+    async fn take_over(&self) -> Success {
         let Story { nation, province, rich, poor, unknown } = *self;
         province.open([&rich.donor], 100_000).await;
         province.open([&poor.donor], 10_000).await;
@@ -173,7 +173,7 @@ impl Story<'_> {
     }
 
     /// The province leaves, comes back with one quota, and then lets the ledger keep its accounts.
-    async fn go_back(&self, refunded: &Receipt) {
+    async fn go_back(&self, refunded: &Success) {
         let Story { nation, province, rich, unknown, .. } = *self;
         let everybody = &nation.everybody;
         province.fails("hand-back", 9, "are not inside").await;

@@ -7,7 +7,7 @@ use client::v1::{
     ApplicationState, DebitAccount, DebitReason, InitRequest, Member, ServerInfoRequest, SetAccountKeeping,
     event,
 };
-use client::{Caller, Client, Keyring, Outcome, Prepared, Reason, Receipt, RequestId, Submitter};
+use client::{Caller, Client, Keyring, Outcome, Prepared, Reason, RequestId, Submitter, Success};
 use node::trust::issue::{self, Authority};
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -216,8 +216,8 @@ pub fn prepare(request: Request) -> Prepared {
 }
 
 /// The id of the application that a transaction has made.
-pub fn application(receipt: &Receipt) -> String {
-    let made = receipt.events.iter().find_map(|event| match &event.kind {
+pub fn application(success: &Success) -> String {
+    let made = success.events.iter().find_map(|event| match &event.kind {
         Some(event::Kind::ApplicationMade(made)) => Some(made.application.clone()),
         _ => None,
     });
@@ -226,20 +226,20 @@ pub fn application(receipt: &Receipt) -> String {
 
 impl Everybody {
     /// Sends a request until it is decided.
-    pub async fn ask(&self, ask: Request) -> Result<Receipt, Reason> {
+    pub async fn ask(&self, ask: Request) -> Result<Success, Reason> {
         self.send(prepare(ask)).await
     }
 
     /// The same for a request that has its id already.
-    pub async fn send(&self, prepared: Prepared) -> Result<Receipt, Reason> {
+    pub async fn send(&self, prepared: Prepared) -> Result<Success, Reason> {
         match self.submitter.submit(prepared).await {
-            Ok(Outcome::Done(receipt) | Outcome::Reversed { receipt, .. }) => Ok(receipt),
+            Ok(Outcome::Done(success) | Outcome::Reversed { success, .. }) => Ok(success),
             Ok(Outcome::Refused(refused)) => Err(refused.reason),
             other => panic!("no decision: {other:?}"),
         }
     }
 
-    pub async fn done(&self, ask: Request) -> Receipt {
+    pub async fn done(&self, ask: Request) -> Success {
         self.ask(ask.clone()).await.unwrap_or_else(|reason| panic!("{reason:?}: {ask:?}"))
     }
 
@@ -302,13 +302,13 @@ impl Everybody {
     }
 
     /// The beneficiary pays at the hospital of the own area.
-    pub async fn pay(&self, family: &Family, fen: u64) -> Receipt {
+    pub async fn pay(&self, family: &Family, fen: u64) -> Success {
         self.done(workload::settle(&family.beneficiary, &workload::hospital(family.area), fen)).await
     }
 }
 
 /// The hospital gives a part of a payment back.
-pub fn refund(family: &Family, paid: &Receipt, fen: u64) -> Request {
+pub fn refund(family: &Family, paid: &Success, fen: u64) -> Request {
     let payment = paid.settled().expect("a payment").payment.clone();
     let refund = client::v1::Refund { payment, amount: Some(workload::yuan(fen).to_string()) };
     (Caller::institution(workload::hospital(family.area)), Call::Refund(refund))

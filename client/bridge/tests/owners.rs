@@ -51,7 +51,7 @@ impl World {
         let mut store = Store::temporary().expect("a store");
         let state = &mut store.state;
         state.province = "32".into();
-        state.is_outside = true;
+        state.is_externally_held = true;
         state.next_index = Some(1);
         World { book: Book(Mutex::new(book)), store, index: 0, now_ms: 0, parties: Vec::new() }
     }

@@ -6,7 +6,7 @@ use crate::run;
 use bridge::settings::Dialect;
 use client::v1::transaction::Call;
 use client::v1::{self, CancellationStep};
-use client::{Caller, Receipt};
+use client::{Caller, Success};
 use futures::future::join_all;
 use std::time::SystemTime;
 use workload::Family;
@@ -15,7 +15,7 @@ async fn at_hospital(nation: &Nation, family: &Family, call: Call) {
     nation.everybody.done((Caller::institution(workload::hospital(family.area)), call)).await;
 }
 
-async fn track(nation: &Nation, family: &Family, paid: &Receipt, step: CancellationStep) {
+async fn track(nation: &Nation, family: &Family, paid: &Success, step: CancellationStep) {
     let payment = paid.settled().expect("a payment").payment.clone();
     let step =
         v1::TrackCancellation { payment, reference: "C-1".into(), step: step.into(), ..Default::default() };
@@ -23,7 +23,7 @@ async fn track(nation: &Nation, family: &Family, paid: &Receipt, step: Cancellat
 }
 
 /// Returns a payment of 70.00 that stands.
-async fn undo_refunds(nation: &Nation, province: &Either, family: &Family) -> Receipt {
+async fn undo_refunds(nation: &Nation, province: &Either, family: &Family) -> Success {
     let everybody = &nation.everybody;
     let donor = &family.donor;
     province.take_over(nation, &[donor]).await;

@@ -5,7 +5,7 @@ use crate::province::Province;
 use crate::run;
 use client::v1::transaction::Call;
 use client::v1::{self, ApplicationState};
-use client::{Caller, Receipt};
+use client::{Caller, Success};
 use std::path::Path;
 use tests::program;
 use workload::Family;
@@ -20,7 +20,7 @@ struct Story<'a> {
 
 /// What has happened before the backup.
 struct Kept {
-    payment: Receipt,
+    payment: Success,
     /// It is open in the backup.
     application: String,
 }

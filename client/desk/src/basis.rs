@@ -215,8 +215,8 @@ fn line_facts(line: &pb::ClearingLine, purpose: LineUse, province: &str) -> Valu
 /// What a forecast promises beyond the records: whose money pays a premium or a withdrawn recovery, or which relations a
 /// death ends. None for every other forecast.
 pub fn promise(forecast: &Outcome) -> Option<Value> {
-    let Outcome::Done(receipt) = forecast else { return None };
-    let events = || receipt.events.iter().filter_map(|event| event.kind.as_ref());
+    let Outcome::Done(success) = forecast else { return None };
+    let events = || success.events.iter().filter_map(|event| event.kind.as_ref());
     events().find_map(|event| match event {
         Kind::Settled(settled) => {
             let legs: Vec<Value> = settled.legs.iter().map(|leg| json!([leg.relation, leg.amount])).collect();

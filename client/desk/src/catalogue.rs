@@ -3,7 +3,7 @@
 use client::trust::Office;
 use program::i18n::{chinese, chinese_value, in_chinese, in_english};
 use serde_json::{Value, json};
-use wire::verbs::{Choice, Field, Form, VERBS, Verb};
+use wire::transaction_types::{Choice, Field, Form, TRANSACTION_TYPES, TransactionType};
 
 // The verbs by the offices that may send them. A test compares them with the table of rights.
 const OF_NATION: &str = "activate_rules adjust_prepayment register_area register_province set_area_open set_calendar \
@@ -63,32 +63,38 @@ pub fn field_name(name: &str) -> String {
     chinese(name).or(english).map_or_else(|| name.replace('_', " "), str::to_owned)
 }
 
-fn is_for(office: Office, verb: &str) -> bool {
+fn is_for(office: Office, transaction_type: &str) -> bool {
     let lists: &[&str] = match office {
         Office::National => &[OF_NATION, OF_NATION_AND_PROVINCES, OF_ALL],
         Office::Province(_) => &[OF_NATION_AND_PROVINCES, OF_PROVINCES, OF_PROVINCES_AND_AREAS, OF_ALL],
         Office::Area(_) => &[OF_PROVINCES_AND_AREAS, OF_ALL],
     };
-    lists.iter().flat_map(|list| list.split_whitespace()).any(|name| name == verb)
+    lists.iter().flat_map(|list| list.split_whitespace()).any(|name| name == transaction_type)
 }
 
 /// True if some office has this verb in the shared form.
-pub fn has(verb: &str) -> bool {
-    WITHDRAWN.contains(&verb)
-        || [Office::National, Office::Province(0)].into_iter().any(|office| is_for(office, verb))
+pub fn has(transaction_type: &str) -> bool {
+    WITHDRAWN.contains(&transaction_type)
+        || [Office::National, Office::Province(0)].into_iter().any(|office| is_for(office, transaction_type))
 }
 
 /// All these verbs, with their fields in both languages.
 pub fn to_json(office: Office) -> Value {
-    let describe = |verb: &Verb| {
+    let describe = |transaction_type: &TransactionType| {
         json!({
-            "name": verb.name,
-            "label": label(&verb.name, chinese(&verb.name)),
-            "is_offered": is_for(office, &verb.name),
-            "fields": verb.fields.iter().map(describe_field).collect::<Value>(),
+            "name": transaction_type.name,
+            "label": label(&transaction_type.name, chinese(&transaction_type.name)),
+            "is_offered": is_for(office, &transaction_type.name),
+            "fields": transaction_type.fields.iter().map(describe_field).collect::<Value>(),
         })
     };
-    in_chinese(|| VERBS.iter().filter(|verb| has(&verb.name)).map(describe).collect())
+    in_chinese(|| {
+        TRANSACTION_TYPES
+            .iter()
+            .filter(|transaction_type| has(&transaction_type.name))
+            .map(describe)
+            .collect()
+    })
 }
 
 fn describe_field(field: &Field) -> Value {
@@ -123,7 +129,7 @@ fn label(name: &str, chinese: Option<&str>) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::verbs::Rule;
+    use crate::transaction_types::Rule;
     use wire::json::JsonCodec;
 
     #[test]
@@ -141,8 +147,10 @@ mod tests {
             ]
             .contains(&name)
         };
-        for verb in VERBS.iter().filter(|verb| !verb.is_deprecated && !is_of_programs(&verb.name)) {
-            let name = &verb.name;
+        for transaction_type in TRANSACTION_TYPES.iter().filter(|transaction_type| {
+            !transaction_type.is_deprecated && !is_of_programs(&transaction_type.name)
+        }) {
+            let name = &transaction_type.name;
             let row: String = rights
                 .lines()
                 .filter(|row| row.starts_with("| `") && row.contains(&format!("`{name}`")))

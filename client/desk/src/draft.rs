@@ -5,7 +5,7 @@ use crate::error::{Error, Result};
 use crate::identity_number;
 use crate::item::{Item, State, Step};
 use crate::staff::Clerk;
-use crate::verbs::Rule;
+use crate::transaction_types::Rule;
 use crate::{particulars, results};
 use client::trust::Office;
 use client::{Caller, Client, Outcome, Read, Reason, RequestId};
@@ -110,11 +110,11 @@ pub fn check_note(note: Option<String>) -> Result<Option<String>> {
 
 fn check_transaction(maker: &Clerk, json: &Value) -> Result<Checked> {
     let fields: Vec<&Value> = json.as_object().into_iter().flat_map(|object| object.values()).collect();
-    let [verb] = fields[..] else {
+    let [transaction_type] = fields[..] else {
         let text = || tr!("a transaction has one type, and neither a caller nor a request id");
         return Err(Error::bad_request("MALFORMED", text).at("transactions"));
     };
-    identity_number::refuse_in_fields(verb, "")?;
+    identity_number::refuse_in_fields(transaction_type, "")?;
     let typed: pb::Transaction = JsonCodec::of("Transaction")
         .read(&json.to_string())
         .map_err(|error| Error::malformed(&error.field, &error.problem))?;
@@ -157,12 +157,12 @@ fn canonical(typed: pb::Transaction, office: Office) -> Result<pb::Transaction> 
 /// The ledger refuses a parameter outside its limits without naming it.
 fn check_limits(call: &ledger::Call) -> Result<()> {
     let fault = match call {
-        ledger::Call::SetPolicy(verb) => {
-            verb.policy.out_of_range().map(|(name, limits)| (format!("policy.{name}"), limits))
+        ledger::Call::SetPolicy(payload) => {
+            payload.policy.out_of_range().map(|(name, limits)| (format!("policy.{name}"), limits))
         }
-        ledger::Call::SetAccountKeeping(verb) => {
+        ledger::Call::SetAccountKeeping(payload) => {
             let limits = 1..=u64::from(ledger::limits::MAX_APPLICATION_SECONDS);
-            let wrong = verb.application_seconds.filter(|seconds| !limits.contains(&u64::from(*seconds)));
+            let wrong = payload.application_seconds.filter(|seconds| !limits.contains(&u64::from(*seconds)));
             wrong.map(|_| ("application_seconds".to_owned(), limits))
         }
         _ => None,
@@ -199,7 +199,7 @@ pub async fn complete(client: &Client, maker: &Clerk, item: &mut Item) -> Result
     }
 
     carry_forward(maker, item)?;
-    forecast_all(&client.on_behalf_of(&item.sender()), item).await?;
+    dry_run_all(&client.on_behalf_of(&item.sender()), item).await?;
     item.particulars = Some(particulars::read(&client.on_behalf_of(&item.maker_name()), item).await?);
     Ok(())
 }
@@ -207,16 +207,16 @@ pub async fn complete(client: &Client, maker: &Clerk, item: &mut Item) -> Result
 /// Adds a step for each scheduled version of a setting that would undo the item's change.
 fn carry_forward(maker: &Clerk, item: &mut Item) -> Result<()> {
     let (Some(setting), Some(replacement)) = (item.setting(), item.replacement()) else { return Ok(()) };
-    let verb = item.steps[0].call().0.to_owned();
+    let transaction_type = item.steps[0].call().0.to_owned();
     for version in setting.carried_forward(&replacement) {
-        item.steps.push(check_transaction(maker, &json!({&verb: version}))?.to_step());
+        item.steps.push(check_transaction(maker, &json!({&transaction_type: version}))?.to_step());
         item.basis.push(item.basis[0].clone());
     }
     Ok(())
 }
 
 /// Replaces the forecasts of an item by those of this moment.
-pub async fn forecast_all(sender: &Client, item: &mut Item) -> Result<()> {
+pub async fn dry_run_all(sender: &Client, item: &mut Item) -> Result<()> {
     let forecasts = stream::iter(0..item.steps.len()).map(|step| forecast(sender, &item.steps[step]));
     let forecasts: Vec<Read<Outcome>> = forecasts.buffered(PARALLEL_QUERIES).try_collect().await?;
     item.drafted_at_index = forecasts.iter().map(|forecast| forecast.index).max();

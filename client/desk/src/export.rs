@@ -117,7 +117,7 @@ fn local_time(time: SystemTime) -> LocalTime {
 }
 
 fn row(item: &Item, step: &Step) -> Vec<Cell> {
-    let (verb, fields) = step.call();
+    let (transaction_type, fields) = step.call();
     let cell = |value: Option<&str>| {
         value.filter(|value| !value.is_empty()).map_or(Cell::Blank, |value| text(value.to_owned()))
     };
@@ -135,7 +135,7 @@ fn row(item: &Item, step: &Step) -> Vec<Cell> {
     let check = item.check.as_ref();
     vec![
         text(local_time(item.made_at).to_string()),
-        text(format!("{} {verb}", in_chinese(|| chinese(verb)).unwrap_or_default())),
+        text(format!("{} {transaction_type}", in_chinese(|| chinese(transaction_type)).unwrap_or_default())),
         text(outcome(item, step)),
         amount.map_or(Cell::Blank, Cell::Money),
         cell(reference.map(String::as_str)),

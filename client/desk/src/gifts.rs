@@ -28,9 +28,9 @@ enum Gift {
 
 fn gift_of(item: &Item) -> Option<Gift> {
     let (is_direct, kinship) = match item.steps[0].message().call? {
-        Call::SetQuota(verb) => return Some(Gift::Quota(verb.amount.parse::<Yuan>().ok()?.fen())),
-        Call::ProposeRelation(verb) => (verb.direct.is_some(), verb.kinship()),
-        Call::EnrolAndPropose(verb) => (verb.direct.is_some(), verb.kinship()),
+        Call::SetQuota(payload) => return Some(Gift::Quota(payload.amount.parse::<Yuan>().ok()?.fen())),
+        Call::ProposeRelation(payload) => (payload.direct.is_some(), payload.kinship()),
+        Call::EnrolAndPropose(payload) => (payload.direct.is_some(), payload.kinship()),
         _ => return None,
     };
     if is_direct { Some(Gift::Account) } else { (kinship == Kinship::Spouse).then_some(Gift::Marriage) }
@@ -44,8 +44,8 @@ pub async fn concern(
     threshold: Yuan,
 ) -> Result<Option<Concern>> {
     let maker = client.on_behalf_of(&item.maker_name());
-    if let Some(Call::AcceptRelation(verb)) = item.steps[0].message().call {
-        return Ok(maker.relation(verb.relation).await?.value.direct.map(|_| Concern::DirectAid));
+    if let Some(Call::AcceptRelation(payload)) = item.steps[0].message().call {
+        return Ok(maker.relation(payload.relation).await?.value.direct.map(|_| Concern::DirectAid));
     }
     let Some(gift) = gift_of(item) else { return Ok(None) };
     let parties = item.persons();

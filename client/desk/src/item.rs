@@ -220,8 +220,9 @@ impl Step {
     /// Its verb, and the fields of that.
     pub fn call(&self) -> (&str, &Value) {
         let mut parts = self.transaction.as_object().into_iter().flatten();
-        let (verb, fields) = parts.find(|(name, _)| *name != "caller").expect("the desk has checked it");
-        (verb, fields)
+        let (transaction_type, fields) =
+            parts.find(|(name, _)| *name != "caller").expect("the desk has checked it");
+        (transaction_type, fields)
     }
 
     /// Its events of a kind: those of the result, or else of the forecast.
@@ -354,7 +355,7 @@ impl Item {
     }
 
     /// True if the ledger would have refused one of its transactions when it was drafted.
-    pub fn is_forecast_refused(&self) -> bool {
+    pub fn is_dry_run_refused(&self) -> bool {
         self.steps.iter().filter_map(|step| step.forecast.as_ref()).any(is_refusal)
     }
 
@@ -362,7 +363,7 @@ impl Item {
     pub fn actions_of(&self, clerk: &Clerk) -> Vec<Action> {
         let possible: &[Action] = match self.state {
             _ if self.is_too_old() => &[],
-            State::Draft if !self.is_forecast_refused() => &[Action::Send],
+            State::Draft if !self.is_dry_run_refused() => &[Action::Send],
             State::Waiting => &[Action::Approve, Action::Reject, Action::Withdraw],
             _ => &[],
         };
@@ -385,8 +386,8 @@ impl Item {
 
     /// The setting that it changes.
     pub fn setting(&self) -> Option<Setting> {
-        let (verb, fields) = self.steps[0].call();
-        Setting::of(verb, fields)
+        let (transaction_type, fields) = self.steps[0].call();
+        Setting::of(transaction_type, fields)
     }
 
     /// What it does to a setting. The later versions are as it leaves them. Items of 0.5.0 have not kept the versions.

@@ -4,7 +4,7 @@
 //! * `server` accepts connections, `sign_in` finds the member of `staff` behind a request, and `routes` answers it.
 //! * `identity_number` turns a card's number into an id, and keeps such numbers out of everything else.
 //!   `key_check` makes sure that the key for this is the ledger's.
-//! * An `item` is one piece of work. `verbs` says who may do what, and `draft` makes an item of what a clerk has typed.
+//! * An `item` is one piece of work. `transaction_types` says who may do what, and `draft` makes an item of what a clerk has typed.
 //! * `workflow` takes an item through its states. `basis` notices when the records behind it have changed.
 //!   `particulars` keeps what its slip names, and `funding` learns whether a province's book has agreed to a quota.
 //! * `catalogue` describes the verbs of the shared form, and `gifts` finds the gifts that need a second person, in the
@@ -49,7 +49,7 @@ mod staff;
 mod statement;
 mod store;
 mod subject_locks;
-mod verbs;
+mod transaction_types;
 pub mod versions;
 mod workflow;
 

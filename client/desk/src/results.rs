@@ -1,6 +1,6 @@
 //! Writes the outcomes of transactions as the HTTP API of the nodes does.
 
-use client::{Outcome, ReasonText, Receipt};
+use client::{Outcome, ReasonText, Success};
 use program::tr;
 use proto::v1::{self as pb, Reason};
 use serde_json::{Value, json};
@@ -9,17 +9,17 @@ use wire::json::JsonCodec;
 /// The message of the API for an outcome.
 pub fn to_proto(outcome: Outcome) -> pb::Result {
     let request_id = outcome.request_id().to_string();
-    let decided = |receipt: Receipt, outcome: pb::Outcome| pb::Result {
+    let decided = |success: Success, outcome: pb::Outcome| pb::Result {
         outcome: outcome.into(),
-        index: receipt.index,
-        place: receipt.place,
-        events: receipt.events,
+        index: success.index,
+        place: success.place,
+        events: success.events,
         ..pb::Result::default()
     };
     let result = match outcome {
-        Outcome::Done(receipt) => decided(receipt, pb::Outcome::Done),
-        Outcome::Reversed { receipt, by } => {
-            pb::Result { reversed_by: by, ..decided(receipt, pb::Outcome::Reversed) }
+        Outcome::Done(success) => decided(success, pb::Outcome::Done),
+        Outcome::Reversed { success, by } => {
+            pb::Result { reversed_by: by, ..decided(success, pb::Outcome::Reversed) }
         }
         Outcome::Refused(refused) => pb::Result {
             index: refused.index,
@@ -45,12 +45,12 @@ pub fn to_json(result: &pb::Result) -> Value {
 }
 
 /// The result of a step with this verb that the desk leaves out, because its records have changed.
-pub fn skipped(verb: &str) -> Value {
-    let text = || match verb {
+pub fn skipped(transaction_type: &str) -> Value {
+    let text = || match transaction_type {
         "recover" => {
             tr!("the payment has changed since the item was prepared, such as by a refund, and was left out")
         }
-        _ if verb.ends_with("_clearing") || verb == "confirm_recall" => {
+        _ if transaction_type.ends_with("_clearing") || transaction_type == "confirm_recall" => {
             tr!("the line has changed since the item was prepared, such as by a dispute, and was left out")
         }
         _ => tr!("the records have changed since the item was prepared, so it must be made anew"),

@@ -34,12 +34,12 @@ pub fn router(desk: Arc<Desk>) -> Router {
     Router::new()
         .route("/desk/me", get(me))
         .route("/desk/identify", post(identify))
-        .route("/desk/verbs", get(verbs))
+        .route("/desk/transaction-types", get(transaction_types))
         .route("/desk/search", post(supervision::search))
         .route("/desk/export/{format}", post(supervision::export))
         .route("/desk/risks/{month}", get(supervision::risks))
         .route("/desk/risks/{month}/{ranking}/{*name}", get(supervision::case))
-        .route("/desk/settings/{verb}", post(versions))
+        .route("/desk/settings/{transaction_type}", post(versions))
         .route("/desk/payees/{month}", get(statements::payees))
         .route("/desk/items", get(items::list).post(items::draft))
         .route("/desk/items/{id}", get(items::show))
@@ -76,19 +76,19 @@ async fn me(State(desk): State<Arc<Desk>>, Extension(clerk): Extension<Clerk>) -
     }))
 }
 
-async fn verbs(Extension(clerk): Extension<Clerk>) -> Response {
-    json_response(&json!({"verbs": crate::catalogue::to_json(clerk.office)}))
+async fn transaction_types(Extension(clerk): Extension<Clerk>) -> Response {
+    json_response(&json!({"types": crate::catalogue::to_json(clerk.office)}))
 }
 
 /// The versions of the setting that a transaction with these fields would replace.
 async fn versions(
     State(desk): State<Arc<Desk>>,
     Extension(clerk): Extension<Clerk>,
-    Path(verb): Path<String>,
+    Path(transaction_type): Path<String>,
     Json(fields): Json<serde_json::Value>,
 ) -> Result<Response> {
     identity_number::refuse_in_fields(&fields, "")?;
-    let setting = Setting::of(&verb, &fields).ok_or_else(Error::not_found)?;
+    let setting = Setting::of(&transaction_type, &fields).ok_or_else(Error::not_found)?;
     let versions = setting.read(&desk.client.on_behalf_of(&clerk.ledger_name())).await?;
     Ok(json_response(&json!({"versions": versions})))
 }

@@ -17,7 +17,7 @@ const KEYS: [&str; 4] = ["province", "area", "premium", "year"];
 /// One setting, such as the terms of one area.
 #[derive(Clone, Debug)]
 pub struct Setting {
-    verb: String,
+    transaction_type: String,
     /// The query that returns it, and the place of its versions in the answer.
     path: String,
     pointer: &'static str,
@@ -36,11 +36,11 @@ pub struct Replacement {
 
 impl Setting {
     /// The setting that a transaction with these fields replaces, if any.
-    pub fn of(verb: &str, fields: &Value) -> Option<Setting> {
+    pub fn of(transaction_type: &str, fields: &Value) -> Option<Setting> {
         let [province, area, premium, year] = KEYS.map(|name| {
             fields[name].to_string().replace(|c: char| !c.is_ascii_alphanumeric() && c != '_', "")
         });
-        let (path, pointer) = match verb {
+        let (path, pointer) = match transaction_type {
             "set_policy" => ("policy".into(), "/versions"),
             "set_province_terms" => (format!("provinces/{province}"), "/province/terms_versions"),
             "set_account_keeping" => (format!("provinces/{province}"), "/province/keeping_versions"),
@@ -50,11 +50,11 @@ impl Setting {
             "set_calendar" => (format!("calendars/{year}"), "/calendar"),
             _ => return None,
         };
-        Some(Setting { verb: verb.into(), path: format!("/v1/{path}"), pointer })
+        Some(Setting { transaction_type: transaction_type.into(), path: format!("/v1/{path}"), pointer })
     }
 
     pub(crate) fn id(&self) -> String {
-        format!("{} {}", self.verb, self.path)
+        format!("{} {}", self.transaction_type, self.path)
     }
 
     /// All versions by date. The first one has no date, and counts before any was set.
@@ -89,7 +89,7 @@ impl Setting {
     /// A version that has changed such a value itself keeps its own.
     pub(crate) fn carried_forward(&self, replacement: &Replacement) -> Vec<Value> {
         // These have a single value, which each version has chosen.
-        if ["set_tariff", "set_area_open"].contains(&self.verb.as_str()) {
+        if ["set_tariff", "set_area_open"].contains(&self.transaction_type.as_str()) {
             return Vec::new();
         }
         let mut old = with_keys(&replacement.before, &replacement.after);
@@ -108,7 +108,7 @@ impl Setting {
 
     /// Adds the values that absent fields stand for.
     pub(crate) fn complete(&self, fields: &Value) -> Option<Value> {
-        let mut whole = match self.verb.as_str() {
+        let mut whole = match self.transaction_type.as_str() {
             "set_policy" => json!({"policy": {"raise_max": "0.00"}}),
             "set_province_terms" => json!({"terms": {}}),
             "set_account_keeping" => json!({"application_seconds": 600}),
@@ -119,8 +119,9 @@ impl Setting {
         };
         overlay(&mut whole, fields);
         let codec = JsonCodec::of("Transaction");
-        let message: pb::Transaction = codec.read(&json!({&self.verb: whole}).to_string()).ok()?;
-        Some(codec.write(&message)[&self.verb].take())
+        let message: pb::Transaction =
+            codec.read(&json!({&self.transaction_type: whole}).to_string()).ok()?;
+        Some(codec.write(&message)[&self.transaction_type].take())
     }
 }
 

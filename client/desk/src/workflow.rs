@@ -98,7 +98,7 @@ impl Workflow {
     }
 
     async fn concern(&self, item: &Item) -> Result<Option<Concern>> {
-        if item.needs_approval || item.is_forecast_refused() {
+        if item.needs_approval || item.is_dry_run_refused() {
             return Ok(item.concern.clone());
         }
         gifts::concern(&self.client.within(QUERY_DEADLINE), &self.store, item, self.approve_gifts_above).await
@@ -122,13 +122,13 @@ impl Workflow {
     }
 
     /// An unsent item with the figures of this moment. A step that would be left out has that as its forecast.
-    pub async fn forecast_again(&self, mut item: Item, viewer: &Clerk) -> Result<Item> {
+    pub async fn dry_run_again(&self, mut item: Item, viewer: &Clerk) -> Result<Item> {
         if !matches!(item.state, State::Draft | State::Waiting) || item.is_too_old() {
             return Ok(item);
         }
         let client = self.client.within(QUERY_DEADLINE);
         let changed_steps = draft::changed_steps(&client, &item).await?;
-        draft::forecast_all(&client.on_behalf_of(&staff_name(item.caller, &viewer.login)), &mut item).await?;
+        draft::dry_run_all(&client.on_behalf_of(&staff_name(item.caller, &viewer.login)), &mut item).await?;
         item.particulars = Some(particulars::read(&client.on_behalf_of(&viewer.ledger_name()), &item).await?);
         for step in changed_steps {
             item.steps[step].forecast = Some(results::skipped(item.steps[step].call().0));
@@ -406,7 +406,7 @@ impl Command {
 /// Refuses an action that this person could never take, and says why.
 fn authorize(item: &Item, command: &Command) -> Result<()> {
     let Command { action, actor, .. } = command;
-    if *action == Action::Send && item.is_forecast_refused() {
+    if *action == Action::Send && item.is_dry_run_refused() {
         let text = || tr!("the ledger would refuse this item, so it cannot be sent");
         return Err(Error::new(StatusCode::CONFLICT, "FORECAST_REFUSED", text));
     }

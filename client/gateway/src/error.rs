@@ -1,6 +1,6 @@
 //! The reasons why a transaction has no result.
 
-use client::{Error, NotDone, Outcome, Reason, Receipt, Refused};
+use client::{Error, NotDone, Outcome, Reason, Refused, Success};
 
 /// The limit of `err_msg`.
 const MAX_MESSAGE_CHARS: usize = 200;
@@ -103,7 +103,7 @@ pub fn is_unknown_query(error: &Error) -> bool {
 }
 
 /// The receipt of a transaction that was done.
-pub fn into_receipt(result: Result<Outcome, Error>) -> Result<Receipt, GatewayError> {
+pub fn into_success(result: Result<Outcome, Error>) -> Result<Success, GatewayError> {
     result?.done().map_err(|not_done| match not_done {
         NotDone::Refused(refused) => GatewayError::from(&refused),
         NotDone::Reversed { .. } => GatewayError::refused("该交易已冲正，不能再次办理"),

@@ -1,6 +1,6 @@
 //! Calls the ledger for an institution: pays, forecasts, refunds and reverses, with request ids that follow from the messages.
 
-use crate::error::{GatewayError, into_receipt, is_unknown_query};
+use crate::error::{GatewayError, into_success, is_unknown_query};
 use crate::ids::{self, MessageHash};
 use crate::lost_days::{LostDays, is_recent};
 use crate::message::{MoneyTransaction, SETTLEMENTS};
@@ -9,7 +9,7 @@ use crate::{clock, trace};
 use client::v1::{
     Original, Payment, ReconcileRow, ReportLostBill, ReportSums, ReviseBill, Settle, TrackCancellation,
 };
-use client::{Call, Caller, Client, Outcome, Payee, Reason, Receipt, RequestId, Side, Yuan};
+use client::{Call, Caller, Client, Outcome, Payee, Reason, RequestId, Side, Success, Yuan};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::OnceCell;
@@ -226,8 +226,8 @@ impl LedgerClient {
             settle.booked_as.clone_from(&share.booked_as);
             settle.booked_on.clone_from(&share.booked_on);
         });
-        let receipt = into_receipt(booked.send().await)?;
-        let settled = receipt.settled().ok_or(GatewayError::Unknown)?;
+        let success = into_success(booked.send().await)?;
+        let settled = success.settled().ok_or(GatewayError::Unknown)?;
         Ok(Paid { payment: settled.payment.clone(), parts: settled.into() })
     }
 
@@ -255,12 +255,12 @@ impl LedgerClient {
     pub async fn forecast(&self, request: RequestId, share: &Share) -> Result<Parts, GatewayError> {
         let call = self.call(request, share);
         let call = self.read_timeout.map_or(call.clone(), |read_timeout| call.within(read_timeout));
-        let result = into_receipt(call.forecast().await.map(|read| read.value));
-        let receipt = result.map_err(|error| match error {
+        let result = into_success(call.forecast().await.map(|read| read.value));
+        let success = result.map_err(|error| match error {
             GatewayError::Unknown => GatewayError::NotSent,
             error => error,
         })?;
-        receipt.settled().map(Parts::from).ok_or(GatewayError::NotSent)
+        success.settled().map(Parts::from).ok_or(GatewayError::NotSent)
     }
 
     /// A payment of this institution.
@@ -390,7 +390,7 @@ impl LedgerClient {
     pub async fn is_reversed_in_advance(&self, infnos: &[&str], msgid: &str) -> Result<bool, GatewayError> {
         for request in infnos.iter().flat_map(|infno| self.request_ids(infno, msgid)) {
             let probe = self.reader().reverse(RequestId::fresh()).with_request_id(request);
-            match into_receipt(probe.forecast().await.map(|read| read.value)) {
+            match into_success(probe.forecast().await.map(|read| read.value)) {
                 Err(error) if error.is(Reason::ReversedBeforeArrival) => return Ok(true),
                 Err(error) if error.is_unreachable() => return Err(error),
                 _ => {}
@@ -400,19 +400,19 @@ impl LedgerClient {
     }
 
     /// Refunds all that is left of a payment.
-    pub async fn refund(&self, request: RequestId, payment: &str) -> Result<Receipt, GatewayError> {
+    pub async fn refund(&self, request: RequestId, payment: &str) -> Result<Success, GatewayError> {
         match self.client.refund(payment).with_request_id(request).send().await {
             Ok(Outcome::Reversed { .. }) => {
                 Err(GatewayError::refused("上次撤销未成功或已冲正，结算仍有效。如需撤销，请使用新的 msgid"))
             }
-            result => into_receipt(result),
+            result => into_success(result),
         }
     }
 
     /// Records a step of a cancellation.
     pub async fn track(&self, request: RequestId, step: TrackCancellation) -> Result<(), GatewayError> {
         trace::note(|trace| _ = trace.request_id.get_or_insert(request));
-        into_receipt(self.client.call(step).with_request_id(request).send().await).map(drop)
+        into_success(self.client.call(step).with_request_id(request).send().await).map(drop)
     }
 
     /// Records that a bill without a payment has no aid. Rules older than level 8 cannot.
@@ -421,13 +421,13 @@ impl LedgerClient {
         let beneficiary = "00000000-0000-4000-8000-000000000000".to_owned();
         let void = ReviseBill { bill, revision: 1, beneficiary, amount: "0.00".into(), ..Default::default() };
         let result = self.client.call(void).send().await;
-        if is_unsupported(&result) { Ok(()) } else { into_receipt(result).map(drop) }
+        if is_unsupported(&result) { Ok(()) } else { into_success(result).map(drop) }
     }
 
     /// Records that a till has aid on a bill that the ledger lacks. Returns false if the rules in force are older than level 9.
     pub async fn report_lost_bill(&self, bill: String) -> Result<bool, GatewayError> {
         let result = self.client.call(ReportLostBill { bill }).send().await;
-        if is_unsupported(&result) { Ok(false) } else { into_receipt(result).map(|_| true) }
+        if is_unsupported(&result) { Ok(false) } else { into_success(result).map(|_| true) }
     }
 
     /// Records whether the till's sums of some lost days agree with the platform's, unless the rules in force are older than level 10.
@@ -439,7 +439,7 @@ impl LedgerClient {
     ) -> Result<(), GatewayError> {
         let reports = days.into_iter().map(async |day| {
             let result = self.client.call(ReportSums { day, classes: classes.into(), agree }).send().await;
-            if is_unsupported(&result) { Ok(()) } else { into_receipt(result).map(drop) }
+            if is_unsupported(&result) { Ok(()) } else { into_success(result).map(drop) }
         });
         futures::future::try_join_all(reports).await.map(drop)
     }
@@ -494,9 +494,9 @@ impl LedgerClient {
         let has_paid = MoneyTransaction::of(infno) == Some(MoneyTransaction::Settle);
         let mut too_old = None;
         for request in self.request_ids(infno, original) {
-            match into_receipt(self.reverse_request(request).await) {
-                Ok(receipt)
-                    if receipt.reversed().is_some_and(|reversal| reversal.found() == Original::Undone) =>
+            match into_success(self.reverse_request(request).await) {
+                Ok(success)
+                    if success.reversed().is_some_and(|reversal| reversal.found() == Original::Undone) =>
                 {
                     return Ok(());
                 }
@@ -549,7 +549,7 @@ impl LedgerClient {
             step: client::v1::CancellationStep::Sent.into(),
             ..Default::default()
         };
-        match into_receipt(self.reader().call(cancellation).forecast().await.map(|read| read.value)) {
+        match into_success(self.reader().call(cancellation).forecast().await.map(|read| read.value)) {
             Err(error) if error.is(Reason::BillRecovered) || error.is_unreachable() => Err(error),
             _ => Ok(()),
         }
@@ -558,17 +558,17 @@ impl LedgerClient {
     /// Reverses a payment by its reference or its request, or else refunds it.
     pub async fn reverse_payment(&self, payment: &Payment) -> Result<(), GatewayError> {
         if self.has_unique_reference(payment).await? {
-            return into_receipt(self.client.reverse_payment(&payment.reference).send().await).map(drop);
+            return into_success(self.client.reverse_payment(&payment.reference).send().await).map(drop);
         }
         let reversed = match payment.request_id.parse() {
-            Ok(request) => into_receipt(self.reverse_request(request).await).is_ok(),
+            Ok(request) => into_success(self.reverse_request(request).await).is_ok(),
             Err(_) => false,
         };
         if reversed { Ok(()) } else { self.refund_rest(payment).await }
     }
 
     async fn refund_rest(&self, payment: &Payment) -> Result<(), GatewayError> {
-        into_receipt(self.client.refund(&payment.payment).send().await).map(drop)
+        into_success(self.client.refund(&payment.payment).send().await).map(drop)
     }
 
     /// Reverses a request.

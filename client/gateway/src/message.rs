@@ -91,7 +91,7 @@ impl Quirks {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MoneyTransaction {
     /// A forecast of a settlement (预结算).
-    Forecast,
+    DryRun,
     /// A settlement (结算).
     Settle,
     /// The cancellation of a settlement (撤销).
@@ -108,7 +108,7 @@ impl MoneyTransaction {
     /// 22xx of outpatients, and 23xx of inpatients.
     pub fn of(infno: &str) -> Option<MoneyTransaction> {
         match infno {
-            "2101" | "2206" | "2303" => Some(MoneyTransaction::Forecast),
+            "2101" | "2206" | "2303" => Some(MoneyTransaction::DryRun),
             "2102" | "2207" | "2304" => Some(MoneyTransaction::Settle),
             "2103" | "2208" | "2305" => Some(MoneyTransaction::Cancel),
             _ => None,

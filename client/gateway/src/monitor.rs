@@ -61,7 +61,7 @@ impl Monitor {
     /// Counts and logs a request that was admitted. The gateway's own work is short, and counts as time in the ledger.
     pub fn answered(&self, request: &Request, status: u16, elapsed: Duration, trace: Trace) {
         let kind = match MoneyTransaction::of(&request.infno) {
-            Some(MoneyTransaction::Forecast) => "forecast",
+            Some(MoneyTransaction::DryRun) => "forecast",
             Some(MoneyTransaction::Settle) => "settle",
             Some(MoneyTransaction::Cancel) => "cancel",
             None if request.infno == REVERSAL => "reverse",

@@ -4,7 +4,7 @@ use crate::observer::Observer;
 use crate::scope::Scope;
 use client::v1::event::Kind;
 use client::v1::transaction::Call;
-use client::{Client, Consistency, Error, Outcome, Prepared, Read, Receipt, Refused, RequestId, v1};
+use client::{Client, Consistency, Error, Outcome, Prepared, Read, Refused, RequestId, Success, v1};
 use futures::{StreamExt, TryStreamExt, stream};
 use ledger::rules::insurer::Present;
 use ledger::{Day, Stamp};
@@ -58,7 +58,7 @@ impl Presence {
 }
 
 /// The index of a row in its batch, and the answer to its call.
-pub type IndexedAnswer = (usize, Result<Receipt, Refused>);
+pub type IndexedAnswer = (usize, Result<Success, Refused>);
 
 /// The cluster's clock, as read once and then advanced by this machine's monotonic clock. Request ids carry its time, so
 /// that they are valid even if this machine's time of day is wrong.
@@ -94,7 +94,7 @@ pub struct Agency {
     pub(crate) cluster: String,
     rule_level: u32,
     /// True if the province keeps its accounts in its own book.
-    pub(crate) is_outside: bool,
+    pub(crate) is_externally_held: bool,
     /// True if it has chosen to let the ledger keep them for good, which then needs all its persons.
     is_in_ledger: bool,
     /// True if an opening balance may follow other credits.
@@ -129,7 +129,7 @@ impl Agency {
             scope,
             cluster: info.cluster.clone(),
             rule_level: info.rule_level,
-            is_outside: province.accounts_outside,
+            is_externally_held: province.accounts_outside,
             is_in_ledger: !province.accounts_outside
                 && province.keeping_versions.last().is_some_and(|version| !version.outside),
             allow_credited: false,
@@ -258,7 +258,7 @@ impl Agency {
         let mut answers = Vec::with_capacity(rows.len());
         for (row, outcome) in rows.into_iter().zip(outcomes) {
             let answer = match outcome? {
-                Outcome::Done(receipt) | Outcome::Reversed { receipt, .. } => Ok(receipt),
+                Outcome::Done(success) | Outcome::Reversed { success, .. } => Ok(success),
                 Outcome::Refused(refused) if refused.is_final() => Err(refused),
                 // A refusal that is not final says nothing about the row, so it stops the load.
                 Outcome::Refused(refused) => {
@@ -270,7 +270,7 @@ impl Agency {
                     return Err(CliError::new(Exit::Unknown, tr!("the outcome of a batch is unknown")));
                 }
             };
-            let index = answer.as_ref().map_or_else(|refused| refused.index, |receipt| receipt.index);
+            let index = answer.as_ref().map_or_else(|refused| refused.index, |success| success.index);
             self.last_index.set(self.last_index().max(index));
             answers.push((row, answer));
         }
@@ -312,7 +312,7 @@ impl Agency {
             };
 
             let receipts = entry.decisions.into_iter().filter_map(|decision| decision.outcome.done().ok());
-            for id in receipts.flat_map(|receipt| receipt.events).filter_map(loaded_id) {
+            for id in receipts.flat_map(|success| success.events).filter_map(loaded_id) {
                 ids.remove(&id);
             }
         }

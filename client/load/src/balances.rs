@@ -36,7 +36,7 @@ impl LoadRow for BalanceRow {
     }
 
     async fn prepare(agency: &mut Agency, table: &Table) -> Result<(), CliError> {
-        if agency.is_outside {
+        if agency.is_externally_held {
             let what = tr!(
                 "province {} keeps its accounts in its own book; nothing was sent",
                 agency.scope.province()

@@ -98,7 +98,7 @@ impl LoadRow for BindingRow {
     const MAX_BATCHES_IN_FLIGHT: usize = 1;
 
     async fn load(agency: &Agency, rows: &[BindingRow]) -> Result<Vec<Verdict>, CliError> {
-        if let Some(row) = rows.iter().find(|row| agency.is_outside && row.quota > 0)
+        if let Some(row) = rows.iter().find(|row| agency.is_externally_held && row.quota > 0)
             && !agency.may_send(row.funding(agency, "1-0")).await?
         {
             let message =
@@ -113,8 +113,8 @@ impl LoadRow for BindingRow {
         let answers = agency.submit(pending.map(|index| (index, rows[index].import())).collect()).await?;
         let relations = answers.into_iter().map(|(index, answer)| async move {
             let imported = match answer {
-                Ok(receipt) => Ok(ImportedRelation {
-                    relation: receipt.relation().unwrap_or_default().to_owned(),
+                Ok(success) => Ok(ImportedRelation {
+                    relation: success.relation().unwrap_or_default().to_owned(),
                     is_new: true,
                 }),
                 Err(refused) => rows[index].existing_relation(agency, &refused).await?,
@@ -166,7 +166,7 @@ impl LoadRow for BindingRow {
 impl BindingRow {
     /// The verdict on a row that is outdated, or whose direct aid or quota cannot be loaded. Its relation is not sent either.
     async fn rejection(&self, agency: &Agency) -> Result<Option<Verdict>, CliError> {
-        if agency.is_outside && self.direct.is_some() {
+        if agency.is_externally_held && self.direct.is_some() {
             return Ok(Some(Verdict::Rejected(tr!(
                 "the province keeps the accounts, so direct aid stays in its own book: leave the row out, or load \
                  the relation with a quota"
@@ -180,7 +180,7 @@ impl BindingRow {
         }
 
         let is_released = |grant: &v1::Grant| grant.state() == v1::RelationState::Released;
-        let reason = if !agency.is_outside && !self.freeze.is_empty() {
+        let reason = if !agency.is_externally_held && !self.freeze.is_empty() {
             tr!("the row names a freeze, but the ledger keeps the accounts of this province")
         } else if self.grants(agency).await?.iter().any(is_released) {
             tr!("the ledger had this relation with a quota, and it has ended since")
@@ -216,7 +216,7 @@ impl BindingRow {
 
     /// Marks the account as uncovered, so that a new quota pays nothing until the bridge has frozen it and removed the mark.
     async fn mark(&self, agency: &Agency, imported: &ImportedRelation) -> Result<Option<Call>, CliError> {
-        let is_needed = agency.is_outside
+        let is_needed = agency.is_externally_held
             && self.freeze.is_empty()
             && agency.has_level(ledger::level::STAFF_DO_NOT_FUND)
             && (imported.is_new
@@ -238,7 +238,7 @@ impl BindingRow {
     fn funding(&self, agency: &Agency, relation: &str) -> Call {
         let relation = relation.to_owned();
         let amount = yuan::text(self.quota.into());
-        if !agency.is_outside {
+        if !agency.is_externally_held {
             return Call::ImportQuota(v1::ImportQuota { relation, amount });
         }
         // Without a freeze, the reference follows from the relation, so that no quota is funded twice.
@@ -294,7 +294,7 @@ impl BindingRow {
         refused: &Refused,
     ) -> Result<Verdict, CliError> {
         // An earlier copy of the row is refused for its reference, if it has one.
-        let repeated = if agency.is_outside { Reason::ReferenceUsed } else { Reason::QuotaImported };
+        let repeated = if agency.is_externally_held { Reason::ReferenceUsed } else { Reason::QuotaImported };
         if refused.reason == repeated {
             let is_same_grant = |grant: &v1::Grant| {
                 grant.relation == relation && yuan::parse(&grant.amount) == Some(self.quota.into())

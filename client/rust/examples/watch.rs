@@ -18,9 +18,9 @@ async fn main() -> Result<(), Box<dyn Error>> {
         let entry = watch.next().await?;
         for decision in &entry.decisions {
             match &decision.outcome {
-                Outcome::Done(receipt) | Outcome::Reversed { receipt, .. } => {
-                    println!("{}-{} {} done", entry.index, receipt.place, receipt.request_id);
-                    for event in receipt.events.iter().filter_map(|event| event.kind.as_ref()) {
+                Outcome::Done(success) | Outcome::Reversed { success, .. } => {
+                    println!("{}-{} {} done", entry.index, success.place, success.request_id);
+                    for event in success.events.iter().filter_map(|event| event.kind.as_ref()) {
                         println!("    {event:?}");
                     }
                 }

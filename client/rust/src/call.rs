@@ -1,6 +1,6 @@
 //! A transaction that is being built: its verb, its request id and its deadline.
 
-mod verbs;
+mod transaction_types;
 
 use crate::connect::Client;
 use crate::error::Error;
@@ -22,11 +22,11 @@ pub struct Call<V> {
     client: Client,
     request: RequestId,
     not_after: Option<SystemTime>,
-    pub(crate) verb: V,
+    pub(crate) payload: V,
 }
 
 /// A verb of the ledger: one of the messages of [`v1::transaction::Call`](pb::transaction::Call).
-pub trait Verb: Clone {
+pub trait TransactionType: Clone {
     /// Converts the verb to its message.
     fn into_call(self) -> PbCall;
 }
@@ -34,14 +34,14 @@ pub trait Verb: Clone {
 impl Client {
     /// Prepares any transaction from its message. Most have a method of their own, such as
     /// [`Client::settle`].
-    pub fn call<V: Verb>(&self, verb: V) -> Call<V> {
-        Call::new(self, verb)
+    pub fn call<V: TransactionType>(&self, payload: V) -> Call<V> {
+        Call::new(self, payload)
     }
 }
 
-impl<V: Verb> Call<V> {
-    pub(crate) fn new(client: &Client, verb: V) -> Call<V> {
-        Call { client: client.clone(), request: RequestId::fresh(), not_after: None, verb }
+impl<V: TransactionType> Call<V> {
+    pub(crate) fn new(client: &Client, payload: V) -> Call<V> {
+        Call { client: client.clone(), request: RequestId::fresh(), not_after: None, payload }
     }
 
     /// The transaction's request id, for your own records.
@@ -57,7 +57,7 @@ impl<V: Verb> Call<V> {
 
     /// Changes fields that have no method of their own.
     pub fn with(mut self, change: impl FnOnce(&mut V)) -> Call<V> {
-        change(&mut self.verb);
+        change(&mut self.payload);
         self
     }
 
@@ -81,7 +81,7 @@ impl<V: Verb> Call<V> {
             caller: self.client.caller.as_ref().map(pb::Caller::from),
             not_after: self.not_after.map(Timestamp::from),
             signature: bytes::Bytes::new(),
-            call: Some(self.verb.clone().into_call()),
+            call: Some(self.payload.clone().into_call()),
         }
     }
 
@@ -105,13 +105,13 @@ impl<V: Verb> Call<V> {
     }
 }
 
-impl<V: Verb> From<Call<V>> for Prepared {
+impl<V: TransactionType> From<Call<V>> for Prepared {
     fn from(call: Call<V>) -> Prepared {
         call.prepare()
     }
 }
 
-impl<V: Verb> From<&Call<V>> for Prepared {
+impl<V: TransactionType> From<&Call<V>> for Prepared {
     fn from(call: &Call<V>) -> Prepared {
         call.prepare()
     }

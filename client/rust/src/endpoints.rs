@@ -76,7 +76,7 @@ impl Nodes {
             slots,
             preferred,
             signer,
-            is_sealing: AtomicBool::new(false),
+            is_signing: AtomicBool::new(false),
             window: Window::new(),
         });
         cache.insert(file, endpoints.clone());
@@ -112,7 +112,7 @@ pub(crate) struct Endpoints {
     /// None for nodes without certificates.
     signer: Option<Signer>,
     /// True once a node has required signed messages.
-    is_sealing: AtomicBool,
+    is_signing: AtomicBool,
     /// Limits the bulk work in flight.
     pub window: Window,
 }
@@ -226,19 +226,19 @@ impl Endpoints {
     }
 
     /// True if messages are signed.
-    pub(crate) fn is_sealing(&self) -> bool {
-        self.is_sealing.load(Ordering::Relaxed)
+    pub(crate) fn is_signing(&self) -> bool {
+        self.is_signing.load(Ordering::Relaxed)
     }
 
     /// Signs all messages from now on. Returns false if there is no certificate.
-    pub(crate) fn begin_sealing(&self) -> bool {
-        self.is_sealing.store(self.signer.is_some(), Ordering::Relaxed);
+    pub(crate) fn begin_signing(&self) -> bool {
+        self.is_signing.store(self.signer.is_some(), Ordering::Relaxed);
         self.signer.is_some()
     }
 
     /// Signs the encoded transactions of a message, if a node has required it.
     pub(crate) fn seal(&self, transactions: &mut [Bytes]) -> Option<pb::Seal> {
-        if !self.is_sealing() {
+        if !self.is_signing() {
             return None;
         }
         let Signer { keyring, file } = self.signer.as_ref()?;

@@ -53,7 +53,7 @@
 //! `connect` has the client, and `endpoints` its connections to the nodes. `endpoints::succession` keeps it away from a cluster
 //! that a restore has replaced. `retry` fails over to another
 //! node, with exponential backoff, and `window` applies backpressure when nodes are overloaded. `submit`,
-//! `submitter`, `query` and `subscription` build on them, and `watch` and `feed` on the last. `verbs` has a
+//! `submitter`, `query` and `subscription` build on them, and `watch` and `feed` on the last. `transaction_types` has a
 //! builder for every transaction. [`trust`] has the certificates, and [`proof`] checks receipts without any
 //! node.
 #![deny(missing_docs)]
@@ -80,19 +80,19 @@ mod server_info;
 mod submit;
 mod submitter;
 mod subscription;
+mod transaction_types;
 pub mod trust;
 mod unary;
-mod verbs;
 mod watch;
 mod window;
 
 pub use amount::{NotYuan, Yuan};
-pub use call::{Call, Verb};
+pub use call::{Call, TransactionType};
 pub use caller::Caller;
 pub use connect::{Client, Consistency};
 pub use error::Error;
 pub use feed::{Feed, FeedPage};
-pub use outcome::{NotDone, Outcome, Raise, Receipt, Refused};
+pub use outcome::{NotDone, Outcome, Raise, Refused, Success};
 pub use person_key::KeyStatus;
 pub use proto::catalogue::{ReasonText, text as explain};
 /// The messages of the API, for methods that this SDK does not wrap.

@@ -16,12 +16,12 @@ use std::time::Duration;
 #[must_use = "a transaction may have been refused, or its outcome may be unknown"]
 pub enum Outcome {
     /// The transaction was done. This is final.
-    Done(Receipt),
+    Done(Success),
     /// The transaction was done and later reversed, so it has no effect any more. This is final.
     /// Only a request that is sent or looked up again can get this outcome.
     Reversed {
         /// The events of the transaction, which no longer count.
-        receipt: Receipt,
+        success: Success,
         /// The log position of the reversal: "INDEX-PLACE".
         by: String,
     },
@@ -67,10 +67,10 @@ pub enum NotDone {
 
 impl Outcome {
     /// Returns the receipt if the transaction was done and not reversed.
-    pub fn done(self) -> Result<Receipt, NotDone> {
+    pub fn done(self) -> Result<Success, NotDone> {
         match self {
-            Outcome::Done(receipt) => Ok(receipt),
-            Outcome::Reversed { receipt, by } => Err(NotDone::Reversed { request: receipt.request_id, by }),
+            Outcome::Done(success) => Ok(success),
+            Outcome::Reversed { success, by } => Err(NotDone::Reversed { request: success.request_id, by }),
             Outcome::Refused(refused) => Err(NotDone::Refused(refused)),
             Outcome::Unknown(request) => Err(NotDone::Unknown(request)),
         }
@@ -79,7 +79,7 @@ impl Outcome {
     /// The transaction's request id.
     pub fn request_id(&self) -> RequestId {
         match self {
-            Outcome::Done(receipt) | Outcome::Reversed { receipt, .. } => receipt.request_id,
+            Outcome::Done(success) | Outcome::Reversed { success, .. } => success.request_id,
             Outcome::Refused(refused) => refused.request_id,
             Outcome::Unknown(request) => *request,
         }
@@ -88,7 +88,7 @@ impl Outcome {
 
 /// The receipt of a transaction: its events and its position in the log.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Receipt {
+pub struct Success {
     /// The transaction's request id.
     pub request_id: RequestId,
     /// The index of its log entry. To see your own writes, read with
@@ -116,7 +116,7 @@ pub enum Raise<'a> {
     Applied(&'a pb::ApplicationMade),
 }
 
-impl Receipt {
+impl Success {
     /// The effect of a request for quota or of a funding: a quota, an offer or an application. None for other
     /// transactions, and for quota of the first wallet.
     pub fn raise(&self) -> Option<Raise<'_>> {
@@ -278,11 +278,11 @@ impl fmt::Display for Refused {
             Some(Outcome::Done(first)) => {
                 write!(f, ". The first one was done at {}-{}", first.index, first.place)
             }
-            Some(Outcome::Reversed { receipt, by }) => {
+            Some(Outcome::Reversed { success, by }) => {
                 write!(
                     f,
                     ". The first one was done at {}-{} and reversed at {by}",
-                    receipt.index, receipt.place
+                    success.index, success.place
                 )
             }
             Some(Outcome::Refused(first)) => {
@@ -325,7 +325,7 @@ pub(crate) fn from_proto(request: RequestId, result: pb::Result) -> Option<ItemR
         return None;
     }
     let outcome = result.outcome();
-    let receipt = |result: pb::Result| Receipt {
+    let success = |result: pb::Result| Success {
         request_id: request,
         index: result.index,
         place: result.place,
@@ -333,10 +333,10 @@ pub(crate) fn from_proto(request: RequestId, result: pb::Result) -> Option<ItemR
         events: result.events,
     };
     Some(match outcome {
-        pb::Outcome::Done => ItemResult::Final(Outcome::Done(receipt(result))),
+        pb::Outcome::Done => ItemResult::Final(Outcome::Done(success(result))),
         pb::Outcome::Reversed => {
             let by = result.reversed_by.clone();
-            ItemResult::Final(Outcome::Reversed { receipt: receipt(result), by })
+            ItemResult::Final(Outcome::Reversed { success: success(result), by })
         }
         pb::Outcome::Refused => {
             let reason = result.reason();

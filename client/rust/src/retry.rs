@@ -161,7 +161,7 @@ impl Client {
             let slot = target.slot;
             let mark = &target.mark;
             let started = Instant::now();
-            let was_sealed = self.endpoints.is_sealing();
+            let was_signed = self.endpoints.is_signing();
             let attempt_timeout =
                 deadline.saturating_duration_since(started).min(self.settings.attempt_timeout);
 
@@ -196,8 +196,8 @@ impl Client {
             if is_unresponsive || started.elapsed() >= attempt_timeout {
                 self.endpoints.reconnect(slot);
             }
-            let needs_seal = status::reason_of(&status) == Some(Reason::SealMissing);
-            if needs_seal && !was_sealed && self.endpoints.begin_sealing() {
+            let needs_signature = status::reason_of(&status) == Some(Reason::SealMissing);
+            if needs_signature && !was_signed && self.endpoints.begin_signing() {
                 continue;
             }
 

@@ -121,7 +121,7 @@ impl Client {
                     ItemResult::Malformed(error) => results[position] = Some(Err(error)),
                     ItemResult::Undecided(reason, delay) => {
                         if reason == Reason::SealMissing {
-                            self.endpoints.begin_sealing();
+                            self.endpoints.begin_signing();
                         }
                         has_undecided = true;
                         retry_after = delay;

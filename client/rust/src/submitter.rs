@@ -326,7 +326,7 @@ impl Driver {
                 Some(ItemResult::Malformed(error)) => job.complete(Err(error)),
                 Some(ItemResult::Undecided(reason, delay)) => {
                     if reason == Reason::SealMissing {
-                        self.client.endpoints.begin_sealing();
+                        self.client.endpoints.begin_signing();
                     } else if delay.is_none() {
                         reason_to_leave = Some(reason);
                     }

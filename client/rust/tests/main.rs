@@ -1,7 +1,7 @@
 //! Tests of the SDK against servers that answer by a script.
 
 mod failover;
-mod seal;
+mod sender_signature;
 mod submit;
 mod submitter;
 mod succession;

@@ -23,9 +23,9 @@ async fn a_lost_reply_is_asked_for_with_the_same_id_and_the_same_bytes() {
     let client = impatient_client(&[&first.address, &second.address]);
     let call = payment(&client);
     let request_id = call.request_id();
-    let receipt = call.send().await.expect("answered").done().expect("done");
-    assert_eq!(receipt.request_id, request_id);
-    assert!(receipt.repeated, "it had been decided by the attempt whose reply was lost");
+    let success = call.send().await.expect("answered").done().expect("done");
+    assert_eq!(success.request_id, request_id);
+    assert!(success.repeated, "it had been decided by the attempt whose reply was lost");
     assert_eq!(ledger.len(), 1, "paid once");
     let sent = ledger.bytes_of(&request_id.to_string());
     assert!(sent.len() >= 3, "both servers were asked: {}", sent.len());
@@ -98,9 +98,9 @@ async fn no_leader_is_waited_for() {
     let ledger = Arc::new(FakeLedger::default());
     let no_leader = || Reaction::Fail(status::status(Reason::NoLeader, ""));
     let server = FakeNode::start(&ledger, [no_leader(), no_leader(), no_leader()]).await;
-    let receipt =
+    let success =
         payment(&impatient_client(&[&server.address])).send().await.expect("answered").done().expect("done");
-    assert!(!receipt.repeated);
+    assert!(!success.repeated);
     assert_eq!(server.calls(), 4);
 }
 
@@ -212,8 +212,8 @@ async fn an_answer_about_another_transaction_is_not_believed() {
     let ledger = Arc::new(FakeLedger::default());
     let server = FakeNode::start(&ledger, [Reaction::WrongResult]).await;
     let call = payment(&impatient_client(&[&server.address]));
-    let receipt = call.send().await.expect("answered").done().expect("done");
-    assert_eq!(receipt.request_id, call.request_id());
+    let success = call.send().await.expect("answered").done().expect("done");
+    assert_eq!(success.request_id, call.request_id());
     assert_eq!(ledger.len(), 1);
 }
 
@@ -226,9 +226,9 @@ async fn a_batch_answers_each_for_itself() {
         [payment(&client), client.settle(FATHER, "", "1.00".parse().expect("an amount")), payment(&client)];
     let batch: Vec<Prepared> = calls.iter().map(Prepared::from).collect();
     let results = client.submit_batch(&batch).await;
-    assert!(matches!(&results[0], Ok(Outcome::Done(receipt)) if receipt.request_id == calls[0].request_id()));
+    assert!(matches!(&results[0], Ok(Outcome::Done(success)) if success.request_id == calls[0].request_id()));
     assert!(matches!(&results[1], Err(Error::Malformed { field, .. }) if field == "settle.institution"));
-    assert!(matches!(&results[2], Ok(Outcome::Done(receipt)) if receipt.request_id == calls[2].request_id()));
+    assert!(matches!(&results[2], Ok(Outcome::Done(success)) if success.request_id == calls[2].request_id()));
     assert_eq!(ledger.len(), 2);
     for call in &calls {
         let sent = ledger.bytes_of(&call.request_id().to_string());
@@ -274,8 +274,8 @@ async fn a_batch_of_many_bytes_goes_in_several_messages() {
         if i == 5 {
             assert!(matches!(&result, Err(Error::Malformed { field, .. }) if field == "transaction"));
         } else {
-            let receipt = result.expect("answered").done().expect("done");
-            assert_eq!(receipt.request_id, batch[i].request_id());
+            let success = result.expect("answered").done().expect("done");
+            assert_eq!(success.request_id, batch[i].request_id());
         }
     }
     assert_eq!(ledger.len(), 13);

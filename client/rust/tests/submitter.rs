@@ -69,9 +69,9 @@ async fn a_broken_stream_is_resent_with_the_same_bytes_and_paid_once() {
     let outcomes = pay_concurrently(&impatient_client(&[&first.address, &second.address]), 300).await;
     let mut repeated = 0;
     for outcome in outcomes {
-        let receipt = outcome.expect("answered").done().expect("done");
-        repeated += usize::from(receipt.repeated);
-        let sent = ledger.bytes_of(&receipt.request_id.to_string());
+        let success = outcome.expect("answered").done().expect("done");
+        repeated += usize::from(success.repeated);
+        let sent = ledger.bytes_of(&success.request_id.to_string());
         assert!(sent.iter().all(|bytes| *bytes == sent[0]), "the same bytes");
     }
     assert!(repeated > 0, "some had been decided on a stream that broke");
@@ -99,8 +99,8 @@ async fn each_gets_its_own_answer() {
     let error = submitter.submit(malformed).await.expect_err("malformed");
     assert!(matches!(error, Error::Malformed { field, .. } if field == "settle.institution"));
     let call = client.settle(FATHER, HOSPITAL, "98.60".parse().expect("an amount"));
-    let receipt = submitter.submit(&call).await.expect("answered").done().expect("done");
-    assert_eq!(receipt.request_id, call.request_id());
+    let success = submitter.submit(&call).await.expect("answered").done().expect("done");
+    assert_eq!(success.request_id, call.request_id());
 }
 
 #[tokio::test(start_paused = true)]

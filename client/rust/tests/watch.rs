@@ -41,7 +41,7 @@ async fn a_watch_resumes_over_nodes_without_gap_or_repetition() {
     while seen.len() < indexes.len() {
         let entry = timeout(Duration::from_secs(5), watch.next()).await.expect("goes on").expect("no error");
         assert!(
-            matches!(&entry.decisions[0].outcome, Outcome::Done(receipt) if receipt.index == entry.index)
+            matches!(&entry.decisions[0].outcome, Outcome::Done(success) if success.index == entry.index)
         );
         seen.push(entry.index);
     }
@@ -244,7 +244,7 @@ async fn a_day_without_totals_is_read_again() {
 }
 
 #[tokio::test]
-async fn a_forecast_is_an_outcome_that_sends_nothing() {
+async fn a_dry_run_is_an_outcome_that_sends_nothing() {
     let server = FakeNode::start(&Arc::default(), []).await;
     let client = impatient_client(&[&server]).acting_as(Caller::institution("H41010000001"));
     let payment = client.settle("somebody", "H41010000001", "98.60".parse().expect("an amount"));

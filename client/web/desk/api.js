@@ -78,7 +78,7 @@ export const catalogue = new Map();
 export async function askWho() {
   const found = await get('/desk/me');
   if (me.login && found.login !== me.login) location.reload();
-  if (!catalogue.size) for (const verb of (await get('/desk/verbs')).verbs) catalogue.set(verb.name, verb);
+  if (!catalogue.size) for (const verb of (await get('/desk/transaction-types')).types) catalogue.set(verb.name, verb);
   Object.assign(me, withMasks(found));
 }
 

@@ -57,13 +57,13 @@ pub fn apply_with_senders(
 
 /// Returns the outcome that a transaction would have now (预结算). Nothing changes, and nothing is
 /// remembered.
-pub fn forecast(state: &mut State, at: At, transaction: &Transaction) -> Outcome {
-    state.forecast(at, |state| decide(state, transaction).outcome)
+pub fn dry_run(state: &mut State, at: At, transaction: &Transaction) -> Outcome {
+    state.dry_run(at, |state| decide(state, transaction).outcome)
 }
 
 /// Runs some work in an entry that is rolled back afterwards. That also undoes a decision whose panic the work has caught.
-pub fn dry_run<T>(state: &mut State, at: At, work: impl FnOnce(&mut DryRun<'_>) -> T) -> T {
-    state.forecast(at, |state| work(&mut DryRun(state)))
+pub fn with_dry_run<T>(state: &mut State, at: At, work: impl FnOnce(&mut DryRun<'_>) -> T) -> T {
+    state.dry_run(at, |state| work(&mut DryRun(state)))
 }
 
 /// An entry that will be rolled back.
@@ -147,17 +147,17 @@ fn decide(state: &mut State, transaction: &Transaction) -> Answer {
 
 /// Checks the deadline and the caller's rights, then applies the rule.
 fn apply_rule(state: &mut State, transaction: &Transaction) -> RuleResult {
-    let verb = transaction.call.verb();
+    let payload = transaction.call.payload();
     let caller = &transaction.caller;
     ensure(transaction.not_after.is_none_or(|deadline| state.now <= deadline), Refusal::DeadlinePassed)?;
-    let is_permitted = verb.permits(caller)
-        || (state.rule_level() >= level::AGENCY_COUNTERS && verb.permits_on_behalf(caller));
+    let is_permitted = payload.permits(caller)
+        || (state.rule_level() >= level::AGENCY_COUNTERS && payload.permits_on_behalf(caller));
     ensure(is_permitted, Refusal::NotPermitted)?;
     ensure(state.ledger.is_some() || matches!(transaction.call, Call::Genesis(_)), Refusal::NotBegun)?;
-    ensure(verb.belongs_to(state, caller), Refusal::NotPermitted)?;
+    ensure(payload.belongs_to(state, caller), Refusal::NotPermitted)?;
     crate::rules::keeper::ensure_keeper(state, caller, &transaction.call)?;
 
-    let mut events = verb.decide(state, caller)?;
+    let mut events = payload.decide(state, caller)?;
     crate::rules::debt::follow(state, caller, &transaction.call, &events);
     if state.rule_level() >= level::ID_REPLACEMENT {
         // Events name a person by the current id, even if the request has a former one (rule `correction-id`).

@@ -70,7 +70,7 @@ pub const BOOKINGS: u16 = 5;
 
 /// A province can keep its accounts outside the ledger, and fund quotas and applications from there (rules
 /// `outside-changeover`, `outside-application` and `outside-spending`).
-pub const OUTSIDE_ACCOUNTS: u16 = 5;
+pub const EXTERNAL_ACCOUNTS: u16 = 5;
 
 /// An agency can act for the persons whom it insures and import their relations, and the nation can enrol
 /// anybody (rules `person-enrolment` and `rights-counter`).
@@ -146,7 +146,7 @@ pub const COVERAGE: u16 = 6;
 pub const CHANGEOVER_TICKS: u16 = 6;
 
 /// Direct aid ends when its province keeps the accounts outside (rule `outside-direct-aid`).
-pub const DIRECT_AID_ENDS_OUTSIDE: u16 = 6;
+pub const CHANGEOVER_ENDS_DIRECT_AID: u16 = 6;
 
 /// A binding enrols the parties whom the ledger does not know, until their province says otherwise (rules
 /// `relation-enrolment` and `person-provisional`).

@@ -1,6 +1,6 @@
 //! The rules of the ledger. Each verb has a file of its own, and so has each step that verbs share.
 //!
-//! A verb such as [`SetQuota`] is a struct with the request's parameters. It implements `Verb`,
+//! A verb such as [`SetQuota`] is a struct with the request's parameters. It implements `TransactionType`,
 //! which says who may send the request, and what it does:
 //!
 //! ```text
@@ -211,7 +211,7 @@ pub struct Transaction {
 pub(crate) type RuleResult<T = Events> = Result<T, Refusal>;
 
 /// A request with its parameters, its permissions and its rule (rule `rights-table`).
-pub(crate) trait Verb {
+pub(crate) trait TransactionType {
     /// True if this caller may send the request, as far as the transaction itself shows.
     fn permits(&self, caller: &Caller) -> bool;
 
@@ -239,7 +239,7 @@ pub(crate) trait Verb {
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult;
 }
 
-macro_rules! verbs {
+macro_rules! transaction_types {
     ($($name:ident in $file:ident,)*) => {
         $(pub use $file::$name;)*
 
@@ -260,21 +260,21 @@ macro_rules! verbs {
 
             /// The lowest rule level that has this verb.
             pub fn level(&self) -> u16 {
-                self.verb().level()
+                self.payload().level()
             }
 
-            pub(crate) fn verb(&self) -> &dyn Verb {
-                match self { $(Call::$name(verb) => verb,)* }
+            pub(crate) fn payload(&self) -> &dyn TransactionType {
+                match self { $(Call::$name(payload) => payload,)* }
             }
         }
 
         $(impl From<$name> for Call {
-            fn from(verb: $name) -> Call { Call::$name(verb) }
+            fn from(payload: $name) -> Call { Call::$name(payload) }
         })*
     };
 }
 
-verbs! {
+transaction_types! {
     Genesis in genesis,
     RegisterProvince in register_province,
     RegisterArea in register_area,

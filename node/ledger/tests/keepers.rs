@@ -5,7 +5,7 @@
 
 use crate::checker::{Checker, Coverage, Thoroughness};
 use crate::laws::{env_number, seed};
-use crate::random::{Rng, Start, Step, Verb};
+use crate::random::{Rng, Start, Step, TransactionType};
 use ledger::command::DirectLimits;
 use ledger::state::{Account, PersonNo, RelationState};
 use ledger::{Call, Caller, Event, Outcome, Person, RelationId, State, Transaction, level};
@@ -58,7 +58,7 @@ fn trespass(
             legs.iter().filter(|leg| is_donor(leg.relation)).map(|leg| leg.amount.get()).sum()
         }
         Event::RefundUndone { amount, .. } => amount.get(),
-        Event::AccountDebited { amount, .. } if state.keeps_outside(before.account.area, state.now) => {
+        Event::AccountDebited { amount, .. } if state.holds_externally(before.account.area, state.now) => {
             amount.get()
         }
         _ => 0,
@@ -118,8 +118,9 @@ impl Findings {
                 _ => return,
             };
             let deed = trespass(state, *owner, [before, after], events).filter(|_| is_foreign);
-            let funds =
-                is_of_staff && state.keeps_outside(area, state.now) && is_unbacked([before, after], events);
+            let funds = is_of_staff
+                && state.holds_externally(area, state.now)
+                && is_unbacked([before, after], events);
             for deed in deed.into_iter().chain(funds.then_some("staff fund")) {
                 self.broken.insert(deed);
                 self.first.get_or_insert_with(|| format!("{deed}: {sent:?} {events:?}"));
@@ -130,16 +131,16 @@ impl Findings {
 
 /// Plays a world in which people often change their insurers, and counters do most of the work.
 fn play(world: u64, level: u16, findings: &mut Findings) {
-    use Verb::*;
-    let frequency = |&(verb, usual): &(Verb, u16)| match verb {
-        ActivateRules => (verb, 0),
-        EnrolPerson | SetInsuranceStatus => (verb, 8 * usual),
+    use TransactionType::*;
+    let frequency = |&(transaction_type, usual): &(TransactionType, u16)| match transaction_type {
+        ActivateRules => (transaction_type, 0),
+        EnrolPerson | SetInsuranceStatus => (transaction_type, 8 * usual),
         ProposeRelation | SetQuota | PayPremium | ReplaceId | MergeArea | Suspend | LiftSuspension => {
-            (verb, 2 * usual)
+            (transaction_type, 2 * usual)
         }
-        _ => (verb, usual),
+        _ => (transaction_type, usual),
     };
-    let mut rng = Rng::with_verbs(world, Verb::ALL.iter().map(frequency).collect());
+    let mut rng = Rng::with_types(world, TransactionType::ALL.iter().map(frequency).collect());
     let policy = if level == 7 { 160 + rng.next_u64() % 16 } else { 176 + rng.next_u64() % 80 } as u8 | 3;
     let mut checker = Checker::new(Thoroughness::Quick);
     let coverage = &mut Coverage::new();

@@ -14,7 +14,7 @@ use crate::checker::{
     Checker, Coverage, Replica, Thoroughness, play, play_flood, play_world, play_world_of_books,
     play_world_of_money, play_world_of_refunds,
 };
-use crate::random::{Start, Step, Verb, history};
+use crate::random::{Start, Step, TransactionType, history};
 use ledger::codec::{decode, encode};
 use ledger::rules::*;
 use ledger::state::{PersonRecord, RelationRecord};
@@ -115,7 +115,7 @@ impl Drop for Replay {
 /// Checks that the generator reaches everything. The seed is fixed, because others may miss a rare refusal in so few
 /// transactions.
 #[test]
-fn every_verb_and_every_refusal_happens() {
+fn every_transaction_type_and_every_refusal_happens() {
     let mut coverage = play_worlds(SEED, 60_000);
     for summary in (0..=255).step_by(5) {
         coverage.begin_history();
@@ -142,19 +142,19 @@ fn a_book_follows_from_one_list_and_the_feed() {
     // Other seeds may miss a rare case in so few transactions.
     if seed == SEED {
         let mut wanted = vec![
-            (Verb::EnrolPerson, "AccountDebited"),
-            (Verb::EnrolPerson, "CoverageSet"),
-            (Verb::ReceiveTransfer, "CoverageSet"),
-            (Verb::ReplaceId, "CoverageSet"),
-            (Verb::ReplaceId, "joined"),
-            (Verb::Reverse, "RefundUndone"),
-            (Verb::Refund, "after a merger"),
-            (Verb::RegisterDeath, "RelationReleased"),
-            (Verb::ReleaseRelation, "ReturnDelayed"),
-            (Verb::Settle, "skipped QuotaUncovered"),
-            (Verb::Tick, "RelationReleased"),
+            (TransactionType::EnrolPerson, "AccountDebited"),
+            (TransactionType::EnrolPerson, "CoverageSet"),
+            (TransactionType::ReceiveTransfer, "CoverageSet"),
+            (TransactionType::ReplaceId, "CoverageSet"),
+            (TransactionType::ReplaceId, "joined"),
+            (TransactionType::Reverse, "RefundUndone"),
+            (TransactionType::Refund, "after a merger"),
+            (TransactionType::RegisterDeath, "RelationReleased"),
+            (TransactionType::ReleaseRelation, "ReturnDelayed"),
+            (TransactionType::Settle, "skipped QuotaUncovered"),
+            (TransactionType::Tick, "RelationReleased"),
         ];
-        wanted.retain(|(verb, case)| !coverage.has_case(*verb, case));
+        wanted.retain(|(transaction_type, case)| !coverage.has_case(*transaction_type, case));
         assert_eq!(wanted, [], "never happened in the whole run");
     }
 }
@@ -174,9 +174,11 @@ fn retained_money_is_there_for_its_undoing() {
 
     // Other seeds may miss a rare case in so few transactions.
     if seed == SEED {
-        let mut wanted = vec![(Verb::Tick, "RetentionEnded")];
-        wanted.extend(["Settled", "Refunded", "RefundUndone"].map(|event| (Verb::ReviseBill, event)));
-        wanted.retain(|(verb, case)| !coverage.has_case(*verb, case));
+        let mut wanted = vec![(TransactionType::Tick, "RetentionEnded")];
+        wanted.extend(
+            ["Settled", "Refunded", "RefundUndone"].map(|event| (TransactionType::ReviseBill, event)),
+        );
+        wanted.retain(|(transaction_type, case)| !coverage.has_case(*transaction_type, case));
         assert_eq!(wanted, [], "never happened in the whole run");
     }
 }
@@ -213,11 +215,11 @@ fn the_laws_of_money_hold_from_level_9_on() {
     if seed(SEED) == SEED {
         assert!(deductions > 0);
         let mut wanted = vec![
-            (Verb::WithdrawRecovery, "RefundUndone"),
-            (Verb::WithdrawRecovery, "debt left"),
-            (Verb::Refund, "debt left"),
+            (TransactionType::WithdrawRecovery, "RefundUndone"),
+            (TransactionType::WithdrawRecovery, "debt left"),
+            (TransactionType::Refund, "debt left"),
         ];
-        wanted.retain(|(verb, case)| !coverage.has_case(*verb, case));
+        wanted.retain(|(transaction_type, case)| !coverage.has_case(*transaction_type, case));
         assert_eq!(wanted, [], "never happened in the whole run");
     }
 }

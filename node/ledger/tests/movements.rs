@@ -159,8 +159,8 @@ fn random_commands(rng: &mut Rng, stage: &Stage, number: usize) -> Vec<String> {
         }
         76..92 => match some(rng, 'T') {
             Some(case) => {
-                let verb = rng.choose(&["receive", "complete", "complete", "fail", "abandon"]);
-                format!("{verb}-transfer case={case}")
+                let transaction_type = rng.choose(&["receive", "complete", "complete", "fail", "abandon"]);
+                format!("{transaction_type}-transfer case={case}")
             }
             None => "tick".into(),
         },

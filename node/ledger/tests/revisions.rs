@@ -52,7 +52,7 @@ fn deliver_in_every_order(caller: Caller, issuer: Issuer, premium: Option<Premiu
         let is_distinct =
             |order: &Vec<usize>| (0..REVISIONS).all(|number| said[number] == 0 || order.contains(&number));
         for order in sequences(REVISIONS, DELIVERIES).filter(is_distinct) {
-            ledger::dry_run(&mut stage.state, at, |entry| {
+            ledger::with_dry_run(&mut stage.state, at, |entry| {
                 let mut highest = 0;
                 let mut aid = 0;
                 for (&number, &request) in order.iter().zip(&requests) {

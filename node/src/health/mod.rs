@@ -5,10 +5,10 @@
 //! * `last_backup` has the time of the ledger's last backup, and `last_survey` the last survey of the disk and the ledger.
 //! * [`process`] has the settings of the process, and the last lines of its log.
 //! * `scrub_status` has the progress of the scrubber, and [`start_progress`] that of the node's start.
-//! * [`admin_log`] is the audit trail: it records who administered the node, and who read whose records.
+//! * [`audit_log`] records who administered the node, and who read whose records.
 
 pub(crate) mod activity;
-pub mod admin_log;
+pub mod audit_log;
 pub(crate) mod durations;
 pub(crate) mod fitness;
 pub(crate) mod last_backup;

@@ -8,7 +8,7 @@
 use super::budget::GroupQueues;
 use super::unread::{ResponseBudgets, SMALL_BYTES, is_submission};
 use super::{Budget, ConnectionInfo, LogThrottle, Origin, Permit};
-use crate::health::admin_log::AdminLog;
+use crate::health::audit_log::AuditLog;
 use crate::health::durations::CallTimes;
 use crate::raft::NodeId;
 use crate::trust::identity::{Identity, is_administration};
@@ -58,7 +58,7 @@ pub(crate) struct LimitedRoutes {
     /// True once this node was removed from the cluster. Then it answers nothing else.
     removed: Option<watch::Receiver<bool>>,
     /// Records administrative calls.
-    admin_log: Option<Arc<AdminLog>>,
+    audit_log: Option<Arc<AuditLog>>,
     refusal_throttle: Arc<Mutex<LogThrottle>>,
 }
 
@@ -81,7 +81,7 @@ impl LimitedRoutes {
             call_times,
             node: None,
             removed: None,
-            admin_log: None,
+            audit_log: None,
             refusal_throttle: Arc::default(),
         }
     }
@@ -128,9 +128,9 @@ impl LimitedRoutes {
         self,
         node: NodeId,
         removed: watch::Receiver<bool>,
-        admin_log: Option<Arc<AdminLog>>,
+        audit_log: Option<Arc<AuditLog>>,
     ) -> LimitedRoutes {
-        LimitedRoutes { node: Some(node), removed: Some(removed), admin_log, ..self }
+        LimitedRoutes { node: Some(node), removed: Some(removed), audit_log, ..self }
     }
 
     /// Refuses large answers while this budget has no room for their client.
@@ -158,7 +158,7 @@ impl LimitedRoutes {
     /// A client may write anything into its path, so only the methods of the API are named. Commands and pages ask for the
     /// status without knowing whether they may.
     fn record_forbidden(&self, identity: Option<&Identity>, path: &str) {
-        let Some((log, identity)) = self.admin_log.as_ref().zip(identity) else { return };
+        let Some((log, identity)) = self.audit_log.as_ref().zip(identity) else { return };
         let is_known = path.trim_start_matches('/').split_once('/').is_some_and(|(service, name)| {
             let service = wire::json::POOL.get_service_by_name(service);
             service.is_some_and(|service| service.methods().any(|method| method.name() == name))
@@ -170,13 +170,13 @@ impl LimitedRoutes {
 
     /// Begins the record of a call for the administration log, if it needs one.
     fn begin_admin_call(&self, identity: Option<&Identity>, origin: Origin, path: &str) -> Option<AdminCall> {
-        let admin_log = self.admin_log.as_ref()?;
+        let audit_log = self.audit_log.as_ref()?;
         let identity = identity?;
         if !is_administration(path) {
             return None;
         }
         Some(AdminCall {
-            admin_log: admin_log.clone(),
+            audit_log: audit_log.clone(),
             caller: format!("{identity} at {}", origin.address),
             method: path.to_owned(),
             outcome: Some("the caller went away".into()),
@@ -291,7 +291,7 @@ fn refusal_as_trailers(status: &Status) -> Frame<Bytes> {
 
 /// An administrative call. It is recorded when it ends, in whatever way.
 struct AdminCall {
-    admin_log: Arc<AdminLog>,
+    audit_log: Arc<AuditLog>,
     caller: String,
     method: String,
     /// None if the call needs no record, because similar ones were recorded a moment ago.
@@ -301,7 +301,7 @@ struct AdminCall {
 impl Drop for AdminCall {
     fn drop(&mut self) {
         if let Some(outcome) = &self.outcome {
-            self.admin_log.record(&self.caller, &self.method, outcome);
+            self.audit_log.record(&self.caller, &self.method, outcome);
         }
     }
 }

@@ -19,7 +19,7 @@
 //!    open, because it may expire or be revoked.
 //! 3. `LimitedRoutes` checks for each call if the client may make it. It also limits the open calls, and
 //!    the bytes of messages that have arrived only in part. Administrative calls are recorded in the
-//!    [`admin_log`](crate::health::admin_log).
+//!    [`audit_log`](crate::health::audit_log).
 //!
 //! # Fair shares
 //!
@@ -61,7 +61,7 @@ pub(crate) use log_throttle::LogThrottle;
 pub(crate) use sessions::{SESSION_LIFETIME, Sessions};
 pub(crate) use tls::TlsIdentity;
 
-use crate::health::admin_log::AdminLog;
+use crate::health::audit_log::AuditLog;
 use crate::trust::identity::Identity;
 use client::trust::Holder;
 use connection::{FIRST_BYTES_TIMEOUT, FirstBytesTimer};
@@ -157,7 +157,7 @@ pub(crate) fn connections(
     port_name: &'static str,
     max_connections: usize,
     tls: Option<TlsIdentity>,
-    admin_log: Arc<AdminLog>,
+    audit_log: Arc<AuditLog>,
 ) -> impl Stream<Item = Connection> + Send {
     let acceptor = Acceptor {
         listener,
@@ -167,7 +167,7 @@ pub(crate) fn connections(
         overload_throttle: LogThrottle::default(),
         handshake_failures: RefusalThrottle::default(),
         tls,
-        admin_log,
+        audit_log,
         handshakes: JoinSet::new(),
     };
     futures::stream::unfold(acceptor, |mut acceptor| async { Some((acceptor.next().await, acceptor)) })
@@ -192,7 +192,7 @@ struct Acceptor {
     overload_throttle: LogThrottle,
     handshake_failures: RefusalThrottle,
     tls: Option<TlsIdentity>,
-    admin_log: Arc<AdminLog>,
+    audit_log: Arc<AuditLog>,
     handshakes: JoinSet<Handshake>,
 }
 
@@ -233,7 +233,7 @@ impl Acceptor {
                 return Connection { stream, is_http2: false, info, opening, permit };
             };
 
-            let handshake = tls.handshake(stream, &self.admin_log);
+            let handshake = tls.handshake(stream, &self.audit_log);
             self.handshakes.spawn(async move {
                 let session = async { handshake?.await };
                 let session = session.await.map_err(|error| HandshakeError { from: address.ip(), error })?;
@@ -276,7 +276,7 @@ impl Acceptor {
                 let error = error.to_string();
                 if let Some(times) = self.handshake_failures.record(from, &error) {
                     let what = format!("connect to the port for {}", self.port_name);
-                    self.admin_log.record(
+                    self.audit_log.record(
                         &from.to_string(),
                         &what,
                         &format!("refused {times} times: {error}"),
@@ -306,8 +306,8 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let address = listener.local_addr().expect("an address");
         let dir = tempfile::tempdir().expect("a folder");
-        let admin_log = Arc::new(AdminLog::open(dir.path()));
-        (address, connections(listener, "tests", 16, None, admin_log).boxed())
+        let audit_log = Arc::new(AuditLog::open(dir.path()));
+        (address, connections(listener, "tests", 16, None, audit_log).boxed())
     }
 
     #[test]

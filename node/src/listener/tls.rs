@@ -2,7 +2,7 @@
 
 use super::Group;
 use super::connection::{FIRST_BYTES_TIMEOUT, SecureStream};
-use crate::health::admin_log::AdminLog;
+use crate::health::audit_log::AuditLog;
 use crate::raft::NodeId;
 use client::trust::{Audience, Checked, Holder, KeyUsage, Keyring, Keys, Name, Purpose, server_config};
 use rustls::ServerConfig;
@@ -49,7 +49,7 @@ impl TlsIdentity {
     pub(super) fn handshake(
         &mut self,
         stream: TcpStream,
-        admin_log: &AdminLog,
+        audit_log: &AuditLog,
     ) -> io::Result<impl Future<Output = io::Result<Option<TlsSession>>> + Send + use<>> {
         let keys = self.keyring.keys();
         let pair = keys.pair(&Purpose::Node(self.node));
@@ -59,7 +59,7 @@ impl TlsIdentity {
                 let config = Arc::new(server_config(&keys, pair, self.audience).map_err(io::Error::other)?);
                 if self.current.is_some() {
                     let node = format!("node/{}", self.node);
-                    admin_log.record(&node, "read the certificates again", "in force");
+                    audit_log.record(&node, "read the certificates again", "in force");
                 }
                 self.current = Some(CachedConfig { keys: keys.clone(), config: config.clone() });
                 config

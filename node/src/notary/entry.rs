@@ -5,7 +5,7 @@ use client::proof::EntryLeaf;
 use client::proof::tree::{self, TreeHash, leaf_hash};
 use host::fault::Fault;
 use ledger::{Answer, Caller, Stamp, Transaction};
-use state::batch::SealedTransactions;
+use state::batch::SignedTransactions;
 use state::{JournalPage, JournalRecord};
 
 pub(crate) struct DecidedTransaction {
@@ -85,16 +85,16 @@ pub(super) fn leaf_hashes(
 }
 
 /// The time and the transactions of an entry. Fails if the entry cannot be decoded.
-pub(super) fn decode_content(record: &JournalRecord) -> Result<&(Stamp, SealedTransactions), Fault> {
+pub(super) fn decode_content(record: &JournalRecord) -> Result<&(Stamp, SignedTransactions), Fault> {
     let location = || format!("journal entry {}", record.index);
-    record.batch.sealed().map_err(|error| Fault::undecodable(location(), error))
+    record.batch.signed().map_err(|error| Fault::undecodable(location(), error))
 }
 
 /// The position of each transaction that was decided here, with its answer.
 fn decisions(
     record: &JournalRecord,
 ) -> Result<impl Iterator<Item = (usize, (&Transaction, &Answer))>, Fault> {
-    let (_, SealedTransactions { transactions, .. }) = decode_content(record)?;
+    let (_, SignedTransactions { transactions, .. }) = decode_content(record)?;
     Ok(transactions.iter().zip(&record.answers).enumerate().filter(|(_, (_, answer))| !answer.repeated))
 }
 

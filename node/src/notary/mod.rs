@@ -31,10 +31,10 @@ pub(crate) use entry::{DecidedEntry, DecidedTransaction};
 pub(crate) use evidence::{Comparison, compare};
 pub(crate) use tree_files::root_of_ends;
 
-use crate::health::admin_log::SECRET_FILE;
+use crate::health::audit_log::SECRET_FILE;
 use crate::offline::backup::first_index;
 use crate::raft::NodeId;
-use crate::trust::seal::SealCheck;
+use crate::trust::sender_signature::SignatureCheck;
 use background::Background;
 use client::proof::tree::{self, TreeHash};
 use client::proof::{EntryLeaf, SignedHead, TreeHead, WitnessKey, WitnessSecret, origin};
@@ -75,7 +75,7 @@ pub(crate) struct Notary {
     background: Background,
     /// A caller waits for the log entries before this index, so they are hashed at normal priority.
     urgent_until: watch::Sender<u64>,
-    seals: Option<Arc<SealCheck>>,
+    seals: Option<Arc<SignatureCheck>>,
     /// Locked for a few reads and writes of files, never in a task of the runtime.
     tree: Mutex<Option<Tree>>,
     /// The number of leaves.
@@ -89,7 +89,7 @@ pub(crate) struct Notary {
     /// nodes know.
     failed_attempts: AtomicU64,
     /// The first log entry without a valid seal. This node signs no history that contains it.
-    unsealed: Arc<Mutex<Option<UnsealedEntry>>>,
+    unsealed: Arc<Mutex<Option<UnsignedEntry>>>,
     /// The log index of the first leaf, once the tree is opened.
     first_index: OnceLock<u64>,
     /// This node's public key, once the tree was opened. It has its own lock, because the tree's lock is held
@@ -100,7 +100,7 @@ pub(crate) struct Notary {
 }
 
 /// A log entry with a transaction that its sender has not signed.
-struct UnsealedEntry {
+struct UnsignedEntry {
     index: u64,
     reason: String,
     /// The index of the last entry of this kind.
@@ -133,7 +133,11 @@ struct Tree {
 impl Notary {
     /// Starts the notary of a node. `seals` checks the senders' signatures, if this node needs them. Fails if
     /// its thread cannot be started.
-    pub(crate) fn start(node: NodeId, state: State, seals: Option<Arc<SealCheck>>) -> Result<Notary, Fault> {
+    pub(crate) fn start(
+        node: NodeId,
+        state: State,
+        seals: Option<Arc<SignatureCheck>>,
+    ) -> Result<Notary, Fault> {
         let dir = state.dir().join("tree");
         let background = Background::start().map_err(|error| Fault::io("start thread", &dir, error))?;
         let evidence = Evidence::open(&dir);
@@ -161,7 +165,7 @@ impl Notary {
     /// The reason why this node does not sign the ledger's history. The ledger itself goes on.
     pub(crate) fn error(&self) -> Option<String> {
         match &*self.unsealed.lock() {
-            Some(UnsealedEntry { index, reason, .. }) => {
+            Some(UnsignedEntry { index, reason, .. }) => {
                 Some(format!("log entry {index} may be invented: {reason}"))
             }
             None => self.last_error.lock().clone(),
@@ -339,7 +343,7 @@ impl Notary {
         }
 
         // A node that stops must not wait for the hashes, so this job does not hold its state.
-        let check = self.seal_check(first_index + signed);
+        let check = self.signature_check(first_index + signed);
         let hash = move || entry::leaf_hashes(next, &page, &check);
         let leaves = self.background.run(hash, self.wait_until_urgent(next)).await??;
 
@@ -374,7 +378,7 @@ impl Notary {
 
     /// Returns a check for the seals of the entries that this node has not signed yet. Older ones were
     /// checked before, and their authorities may be gone by the time that a damaged tree is rebuilt.
-    fn seal_check(&self, unsigned_from: u64) -> impl Fn(&JournalRecord) -> Result<(), Fault> + use<> {
+    fn signature_check(&self, unsigned_from: u64) -> impl Fn(&JournalRecord) -> Result<(), Fault> + use<> {
         let seals = self.seals.clone();
         let unsealed = self.unsealed.clone();
         move |record| {
@@ -388,7 +392,7 @@ impl Notary {
                     problem = reason,
                     "an entry was not sent by its senders"
                 );
-                let first = UnsealedEntry { index: record.index, reason, last_index: 0 };
+                let first = UnsignedEntry { index: record.index, reason, last_index: 0 };
                 unsealed.lock().get_or_insert(first).last_index = record.index;
             }
             Ok(())
@@ -419,9 +423,9 @@ impl Notary {
             if let Some(signed) = tree.signed.clone().filter(|signed| signed.head.size >= size) {
                 return Ok(Some(OwnHead { signed, key }));
             }
-            let is_unsealed =
+            let is_unsigned =
                 notary.unsealed.lock().as_ref().is_some_and(|entry| entry.index < notary.log_index(size));
-            if tree.files.size() < size || is_unsealed {
+            if tree.files.size() < size || is_unsigned {
                 return Ok(None);
             }
             match notary.sign_new(tree, size) {

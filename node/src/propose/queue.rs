@@ -6,7 +6,7 @@ use super::{BATCH_MAX, Decision, Forwarder, LEADER_TIMEOUT, MAX_ENTRY_BYTES, Pro
 use crate::pipeline::Pipeline;
 use ledger::rules::SetPriority;
 use ledger::{Call, Transaction};
-use state::batch::SealedTransactions;
+use state::batch::SignedTransactions;
 use std::collections::VecDeque;
 use std::sync::Arc;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
@@ -47,17 +47,18 @@ impl Queue {
     }
 
     /// Gets transactions decided in one log entry.
-    pub(super) async fn decide(&self, content: SealedTransactions, submitter: Submitter) -> Decision {
+    pub(super) async fn decide(&self, content: SignedTransactions, submitter: Submitter) -> Decision {
         self.push(content, submitter)?.await.unwrap_or(Err(ProposeError::Unknown))
     }
 
     fn push(
         &self,
-        content: SealedTransactions,
+        content: SignedTransactions,
         submitter: Submitter,
     ) -> Result<oneshot::Receiver<Decision>, ProposeError> {
         let count = content.transactions.len();
-        let bytes = content.transactions.iter().map(estimated_size).sum::<usize>() + content.seal_bytes();
+        let bytes =
+            content.transactions.iter().map(estimated_size).sum::<usize>() + content.signature_bytes();
         if bytes > MAX_ENTRY_BYTES / 2 {
             // The services check this for clients. A peer of another version might not.
             return Err(ProposeError::Overloaded);
@@ -87,7 +88,7 @@ fn estimated_size(transaction: &Transaction) -> usize {
 
 /// The transactions of one caller, in the queue.
 struct Submission {
-    content: SealedTransactions,
+    content: SignedTransactions,
     bytes: usize,
     submitter: Submitter,
     waiter: Waiter,
@@ -117,7 +118,7 @@ pub(super) fn answer_waiters(waiters: Vec<Waiter>, mut decision: Decision) {
 /// Transactions that become one log entry.
 pub(super) struct Group {
     pub(super) lane: Lane,
-    pub(super) content: SealedTransactions,
+    pub(super) content: SignedTransactions,
     pub(super) submitter: Submitter,
     /// The callers, in the order of their transactions.
     pub(super) waiters: Vec<Waiter>,

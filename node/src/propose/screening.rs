@@ -68,7 +68,7 @@ fn next_panic(
     known: &BTreeSet<usize>,
 ) -> Result<Option<usize>, Fault> {
     let mut reached = 0;
-    let (_, finished) = state.dry_run(attempt, now, |entry| {
+    let (_, finished) = state.with_dry_run(attempt, now, |entry| {
         for position in (0..transactions.len()).filter(|position| !known.contains(position)) {
             reached = position;
             entry.decide(&transactions[position]);

@@ -2,7 +2,7 @@
 //! node takes over from the starting one.
 
 use super::Settings;
-use crate::health::admin_log::AdminLog;
+use crate::health::audit_log::AuditLog;
 use crate::listener::{self, Connection, ConnectionLimits, TlsIdentity};
 use crate::service::serve;
 use crate::service::shared::Addresses;
@@ -50,14 +50,14 @@ impl Ports {
         self,
         settings: &Settings,
         keyring: Option<&Keyring>,
-        admin_log: &Arc<AdminLog>,
+        audit_log: &Arc<AuditLog>,
     ) -> Connections {
         let tls = |audience| match audience {
             Audience::Browsers if settings.console.drill.is_some() => None,
             audience => Some(TlsIdentity::new(settings.node, keyring?.clone(), audience)),
         };
         let accept = |listener, audience_name, max_connections, audience| {
-            listener::connections(listener, audience_name, max_connections, tls(audience), admin_log.clone())
+            listener::connections(listener, audience_name, max_connections, tls(audience), audit_log.clone())
                 .boxed()
         };
         let limits = ConnectionLimits::of_this_process();
@@ -75,7 +75,7 @@ impl Connections {
     pub async fn serve_start(
         mut self,
         node: Arc<StartingNode>,
-        admin_log: Arc<AdminLog>,
+        audit_log: Arc<AuditLog>,
         started: impl Future,
     ) -> Connections {
         let peers = listener::serve(
@@ -86,7 +86,7 @@ impl Connections {
             pending(),
         );
         let clients = listener::serve(
-            node.client_routes(admin_log),
+            node.client_routes(audit_log),
             &mut self.clients,
             serve::CLIENT_WINDOW_BYTES,
             None,

@@ -2,7 +2,7 @@
 
 use super::recovery::Storage;
 use super::{Node, Settings};
-use crate::health::admin_log::AdminLog;
+use crate::health::audit_log::AuditLog;
 use crate::health::last_backup::Confirmations;
 use crate::health::start_progress::Phase;
 use crate::listener::Sessions;
@@ -27,8 +27,8 @@ use crate::tasks::scrub::Scrub;
 use crate::tasks::survey::Surveyor;
 use crate::tasks::tick::Ticker;
 use crate::tasks::warnings::Warnings;
-use crate::tasks::{Tasks, trail};
-use crate::trust::seal::SealCheck;
+use crate::tasks::{Tasks, audit_log};
+use crate::trust::sender_signature::SignatureCheck;
 use host::fatal::FatalSignal;
 use host::fault::Fault;
 use std::sync::Arc;
@@ -40,7 +40,7 @@ pub(super) async fn assemble(
     settings: Settings,
     storage: Storage,
     starting: &StartingNode,
-    admin_log: Option<Arc<AdminLog>>,
+    audit_log: Option<Arc<AuditLog>>,
 ) -> Result<Node, Fault> {
     let Storage { data_dir, state, log } = storage;
     let node = settings.node;
@@ -68,7 +68,8 @@ pub(super) async fn assemble(
         consensus.require_vote_floor();
     }
 
-    let seals = settings.keyring.as_ref().map(|keyring| SealCheck::new(keyring, node, settings.seals_from));
+    let seals =
+        settings.keyring.as_ref().map(|keyring| SignatureCheck::new(keyring, node, settings.seals_from));
     let seals = seals.map(Arc::new);
     let notary = Arc::new(Notary::start(node, state.clone(), seals.clone())?);
 
@@ -98,7 +99,7 @@ pub(super) async fn assemble(
         consensus: consensus.clone(),
         peers: peers.clone(),
         health: health.clone(),
-        admin_log: admin_log.clone(),
+        audit_log: audit_log.clone(),
         status: Default::default(),
     });
     let heads = Arc::new(Heads {
@@ -149,7 +150,7 @@ pub(super) async fn assemble(
         confirmed: confirmed.clone(),
         scrub: scrub.clone(),
         autopilot: autopilot.clone(),
-        admin_log: admin_log.clone(),
+        audit_log: audit_log.clone(),
         overruled_peers: Default::default(),
     });
     let surveyor = Arc::new(Surveyor {
@@ -165,7 +166,7 @@ pub(super) async fn assemble(
         peers: peers.clone(),
         applied: applied.clone(),
         confirmed: confirmed.clone(),
-        admin_log: admin_log.clone(),
+        audit_log: audit_log.clone(),
     };
 
     let has_sessions = settings.keyring.is_some() && settings.console.drill.is_none();
@@ -196,7 +197,7 @@ pub(super) async fn assemble(
         notary,
         seals,
         sessions: has_sessions.then(Sessions::default),
-        admin_log,
+        audit_log,
         clock: settings.clock.clone(),
         commit: settings.commit,
         started: settings.clock.now(),
@@ -230,8 +231,8 @@ fn start_tasks(shared: &Shared, settings: &Settings) {
     spawn(shared, "the backfill", tasks.backfill.clone().run());
     spawn(shared, "the notary", tasks.heads.clone().run());
     spawn(shared, "the scrubber", tasks.scrub.clone().run(settings.state.scrub_interval));
-    if let Some(admin_log) = &shared.admin_log {
-        spawn(shared, "the signatures of the trail", trail::run(admin_log.clone(), shared.pool.clone()));
+    if let Some(audit_log) = &shared.audit_log {
+        spawn(shared, "the signatures of the trail", audit_log::run(audit_log.clone(), shared.pool.clone()));
     }
 }
 

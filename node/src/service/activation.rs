@@ -57,7 +57,7 @@ pub(super) async fn screen_activations(
             refusals.push(None);
             continue;
         }
-        let outcome = retry(|attempt| ready(shared.state.forecast(attempt, now, transaction))).await;
+        let outcome = retry(|attempt| ready(shared.state.dry_run(attempt, now, transaction))).await;
         let outcome = outcome.ok().flatten().ok_or(Reason::NodeUnwell)?;
         if matches!(outcome, Outcome::Refused(..)) {
             let answer = Answer::new(Position::default(), outcome);

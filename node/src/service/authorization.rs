@@ -4,7 +4,7 @@
 //! The permissions for methods are in `crate::trust::identity`, and are checked before a call arrives here.
 
 use super::activation::is_level_active;
-use crate::health::admin_log::LookKind;
+use crate::health::audit_log::LookKind;
 use crate::listener::Origin;
 use crate::service::shared::Shared;
 use crate::trust::identity::Identity;
@@ -70,10 +70,10 @@ impl Viewer {
         &self.identity
     }
 
-    /// Buffers an entry for the audit trail that says whose records the viewer reads. The app needs none,
+    /// Buffers an entry for the audit log that says whose records the viewer reads. The app needs none,
     /// because it shows persons only their own records.
     pub(super) fn note_look(&self, shared: &Shared, kind: LookKind, subject: &str) {
-        if let Some(log) = &shared.admin_log
+        if let Some(log) = &shared.audit_log
             && !self.identity.is_app()
         {
             log.note_access(&self.identity.with_serial(), kind, subject);
@@ -85,10 +85,10 @@ impl Viewer {
         self.note_look(shared, LookKind::Request, subject);
     }
 
-    /// Writes an access to the audit trail at once. The ledger must not be locked.
+    /// Writes an access to the audit log at once. The ledger must not be locked.
     pub(super) fn record_access(&self, shared: &Shared, subject: &str) {
         self.note_access(shared, subject);
-        if let Some(log) = &shared.admin_log {
+        if let Some(log) = &shared.audit_log {
             log.write_accesses();
         }
     }
@@ -245,7 +245,7 @@ pub(super) async fn authorize_transactions(
             needs_system_from(transaction).is_some_and(|level| is_level_active(&shared.state, level));
         let is_allowed = identity
             .may_send(transaction, needs_system, || registered_area(shared, attempt, &transaction.caller));
-        if !is_allowed && let Some(log) = &shared.admin_log {
+        if !is_allowed && let Some(log) = &shared.audit_log {
             log.record_forbidden(&identity.with_serial(), &transaction.call.name().to_snake_case());
         }
         is_allowed

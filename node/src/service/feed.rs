@@ -5,7 +5,7 @@
 
 use super::authorization::Viewer;
 use super::fault_status;
-use super::redaction::{Bill, Disclosure, reveals_bill};
+use super::redaction::{BillParties, Disclosure, reveals_bill};
 use super::subscription::{self, StreamEncoder, transactions_of};
 use crate::listener::Origin;
 use crate::service::shared::Shared;
@@ -243,7 +243,7 @@ impl Visibility<'_> {
         {
             return Disclosure::Whole;
         }
-        let Some(bill) = Bill::of_event(state, events, number) else { return Disclosure::Whole };
+        let Some(bill) = BillParties::of_event(state, events, number) else { return Disclosure::Whole };
         let reads_area =
             |area| self.reads_for(Caller::Agency(state.effective_area_in(area, self.at.month())));
         let reads_donor = |relation: RelationNo| {

@@ -35,7 +35,7 @@ use proto::status;
 use proto::v1::{self as pb, Reason};
 use receive_snapshot::receive_path;
 use serve_snapshot::MAX_RESPONSE_BYTES;
-use state::batch::SealedTransactions;
+use state::batch::SignedTransactions;
 use std::collections::HashSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -382,13 +382,13 @@ impl pb::peer_server::Peer for PeerService {
         let (identity, request) = authenticate(request)?;
         let sender = self.check_member(&identity, request.header.as_ref())?;
         let undecodable = |error: codec::DecodeError| Status::invalid_argument(error.to_string());
-        let mut content: SealedTransactions = codec::decode(&request.transactions).map_err(undecodable)?;
+        let mut content: SignedTransactions = codec::decode(&request.transactions).map_err(undecodable)?;
         if !request.senders.is_empty() {
             // No run may reach into the transactions of other messages.
             let senders: Senders = codec::decode(&request.senders).map_err(undecodable)?;
             content.senders = senders.slice(0, content.transactions.len());
         }
-        if let Some(seals) = self.shared.required_seal_check() {
+        if let Some(seals) = self.shared.required_signature_check() {
             // A stolen node must not bring invented transactions into the log.
             let checked = seals.check_forwarded(self.shared.clock.now(), &content);
             checked.map_err(|error| status::status(Reason::SealMissing, &error))?;
@@ -403,7 +403,7 @@ impl pb::peer_server::Peer for PeerService {
             Err(ProposeError::Unknown) => reply.unknown = true,
             Err(ProposeError::NotLeader(leader)) => reply.leader = leader.unwrap_or(UNKNOWN_LEADER),
             Err(ProposeError::NoLeader) => reply.leader = UNKNOWN_LEADER,
-            Err(error @ (ProposeError::Overloaded | ProposeError::NotSealed)) => {
+            Err(error @ (ProposeError::Overloaded | ProposeError::NotSigned)) => {
                 return Err(status::status(error.reason(), ""));
             }
         }

@@ -3,7 +3,7 @@
 
 use super::authorization::Viewer;
 use super::fault_status;
-use super::redaction::{Bill, Disclosure};
+use super::redaction::{BillParties, Disclosure};
 use crate::notary::{DecidedEntry, DecidedTransaction, Inclusion};
 use crate::service::shared::Shared;
 use ::ledger::{Position, State};
@@ -128,5 +128,5 @@ fn disclosure(
     }
     let payment = wire::payment_from_proto("payment", &format!("{index}-{}", decision.position)).ok()?;
     let payment = state.payments.find(payment).filter(|payment| viewer.may_see(state, *payment))?;
-    Some(Bill::of_payment(state, payment).disclosure(state, viewer))
+    Some(BillParties::of_payment(state, payment).disclosure(state, viewer))
 }

@@ -12,8 +12,8 @@ mod bills;
 mod clearing;
 mod decisions;
 mod donors;
+mod dry_run;
 pub(super) mod enrolled;
-mod forecast;
 mod gateway;
 mod history;
 mod methods;
@@ -27,7 +27,7 @@ mod risks;
 mod spendable;
 
 use super::authorization::{Viewer, Visible};
-use crate::health::admin_log::LookKind;
+use crate::health::audit_log::LookKind;
 use crate::service::shared::Shared;
 use ::ledger::State;
 use ::ledger::state::PersonNo;
@@ -93,10 +93,10 @@ impl<'a> OpenQuery<'a> {
 }
 
 impl Drop for OpenQuery<'_> {
-    /// Writes the audit trail before the response is sent. The state's lock is released by then, so no
+    /// Writes the audit log before the response is sent. The state's lock is released by then, so no
     /// payment waits for that disk.
     fn drop(&mut self) {
-        if let Some(log) = &self.shared.admin_log {
+        if let Some(log) = &self.shared.audit_log {
             log.write_accesses();
         }
     }
@@ -158,7 +158,7 @@ impl QueryCall<'_> {
         Ok((state, header))
     }
 
-    /// True if the viewer may see a record. If so, the access to its persons is noted for the audit trail.
+    /// True if the viewer may see a record. If so, the access to its persons is noted for the audit log.
     fn authorize_read(&self, state: &State, record: impl Visible) -> bool {
         let Some(parties) = record.parties(state) else { return true };
         let is_visible = self.viewer.is_party(state, &parties);

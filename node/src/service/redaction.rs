@@ -19,7 +19,7 @@ const ZERO: &str = "0.00";
 
 /// The parties of a payment or a hold.
 #[derive(Clone)]
-pub(super) struct Bill {
+pub(super) struct BillParties {
     beneficiary: PersonNo,
     institution: Option<Institution>,
     /// The areas of the payee and of the patient.
@@ -48,15 +48,15 @@ pub(super) struct DonorParts {
     has_invoice: bool,
 }
 
-impl Bill {
-    pub(super) fn of_payment(state: &State, payment: PaymentNo) -> Bill {
+impl BillParties {
+    pub(super) fn of_payment(state: &State, payment: PaymentNo) -> BillParties {
         let record = &state.payments[payment];
         let institution = match record.payee {
             Payee::Institution(institution, _) => Some(institution),
             Payee::Premium(..) => None,
         };
         let legs = record.legs.iter().map(|leg| Source { relation: leg.relation, payer: Some(leg.area) });
-        Bill {
+        BillParties {
             beneficiary: record.beneficiary,
             institution,
             areas: vec![record.area, record.home, record.own.area],
@@ -64,10 +64,10 @@ impl Bill {
         }
     }
 
-    pub(super) fn of_hold(state: &State, hold: HoldNo) -> Bill {
+    pub(super) fn of_hold(state: &State, hold: HoldNo) -> BillParties {
         let record = &state.holds[hold];
         let legs = record.legs.iter().map(|leg| Source { relation: leg.relation, payer: None });
-        Bill {
+        BillParties {
             beneficiary: record.beneficiary,
             institution: Some(record.institution),
             areas: vec![record.area],
@@ -76,19 +76,21 @@ impl Bill {
     }
 
     /// The bill that one of a transaction's events is about.
-    pub(super) fn of_event(state: &State, events: &[Event], number: usize) -> Option<Bill> {
+    pub(super) fn of_event(state: &State, events: &[Event], number: usize) -> Option<BillParties> {
         match *events.get(number)? {
             Event::SpendAuthorised { hold, .. } | Event::HoldReleased { hold, .. } => {
-                Some(Bill::of_hold(state, state.holds.find(hold)?))
+                Some(BillParties::of_hold(state, state.holds.find(hold)?))
             }
             Event::Settled { payment, .. }
             | Event::Refunded { payment, .. }
             | Event::RefundUndone { payment, .. }
             | Event::PaymentReversed { payment, .. }
             | Event::Recovered { payment, .. }
-            | Event::DebtSet { payment, .. } => Some(Bill::of_payment(state, state.payments.find(payment)?)),
+            | Event::DebtSet { payment, .. } => {
+                Some(BillParties::of_payment(state, state.payments.find(payment)?))
+            }
             // The event before says what was undone.
-            Event::Reversed { .. } => Bill::of_event(state, events, number.checked_sub(1)?),
+            Event::Reversed { .. } => BillParties::of_event(state, events, number.checked_sub(1)?),
             _ => None,
         }
     }

@@ -58,7 +58,7 @@ pub(crate) fn client_services(shared: Arc<Shared>) -> LimitedRoutes {
     let reflection_alpha = reflection().build_v1alpha().expect("the descriptors are made with the binary");
 
     let node = shared.pool.node();
-    let admin_log = shared.admin_log.clone();
+    let audit_log = shared.audit_log.clone();
     let times = shared.counters.call_times.clone();
     let answers = shared.limits.answers.clone();
     let removed = shared.consensus.removed.subscribe();
@@ -72,7 +72,7 @@ pub(crate) fn client_services(shared: Arc<Shared>) -> LimitedRoutes {
         .add_service(reflection_v1)
         .add_service(reflection_alpha);
     LimitedRoutes::new(routes, MAX_API_MESSAGE_BYTES, MAX_BUFFERED_BYTES, times)
-        .with_authorization(node, removed, admin_log)
+        .with_authorization(node, removed, audit_log)
         .with_answers(answers)
 }
 

@@ -3,7 +3,7 @@
 use super::limits::Limits;
 use super::{fault_status, task_status};
 use crate::health::activity::Activity;
-use crate::health::admin_log::AdminLog;
+use crate::health::audit_log::AuditLog;
 use crate::health::durations::CallTimes;
 use crate::health::last_backup::Confirmations;
 use crate::listener::{LogThrottle, Origin, Sessions};
@@ -16,7 +16,7 @@ use crate::raft::transport::ConnectionPool;
 use crate::raft::{Consensus, NodeId};
 use crate::read::{Freshness, Reads};
 use crate::tasks::Tasks;
-use crate::trust::seal::SealCheck;
+use crate::trust::sender_signature::SignatureCheck;
 use host::clock::{self, Clock};
 use host::fatal::FatalSignal;
 use parking_lot::Mutex;
@@ -34,7 +34,7 @@ use tonic::Status;
 
 /// Messages need a seal this many log entries before the log does, because other entries may be appended
 /// while a message waits to be proposed.
-const SEAL_LEAD_ENTRIES: u64 = 10_000;
+const SIGNATURE_LEAD_ENTRIES: u64 = 10_000;
 
 /// The timeout of a readiness check.
 const READY_TIMEOUT: Duration = Duration::from_secs(2);
@@ -59,11 +59,11 @@ pub(crate) struct Shared {
     /// The signed history of the ledger.
     pub notary: Arc<Notary>,
     /// Checks the signatures of senders. None without certificates.
-    pub seals: Option<Arc<SealCheck>>,
+    pub seals: Option<Arc<SignatureCheck>>,
     /// The browsers that have signed in. None if everybody on this machine may use the console.
     pub sessions: Option<Sessions>,
     /// A simulated node has none.
-    pub admin_log: Option<Arc<AdminLog>>,
+    pub audit_log: Option<Arc<AuditLog>>,
     pub clock: Clock,
     /// The commit from which the program was built.
     pub commit: &'static str,
@@ -142,8 +142,8 @@ impl Shared {
     }
 
     /// Returns the verifier of seals if messages must be sealed now. The genesis entry needs no seal.
-    pub fn required_seal_check(&self) -> Option<&SealCheck> {
-        let expected_index = *self.applied.borrow() + SEAL_LEAD_ENTRIES;
+    pub fn required_signature_check(&self) -> Option<&SignatureCheck> {
+        let expected_index = *self.applied.borrow() + SIGNATURE_LEAD_ENTRIES;
         let seals = self
             .seals
             .as_deref()

@@ -10,7 +10,7 @@ pub(crate) use lend::LentFiles;
 
 use super::rest::ClientRoutes;
 use super::{MAX_API_MESSAGE_BYTES, metrics, serve};
-use crate::health::admin_log::AdminLog;
+use crate::health::audit_log::AuditLog;
 use crate::health::fitness;
 use crate::health::start_progress::StartProgress;
 use crate::listener::{Budget, LimitedRoutes};
@@ -92,13 +92,13 @@ impl StartingNode {
     }
 
     /// The routes of the port for clients.
-    pub fn client_routes(self: &Arc<Self>, admin_log: Arc<AdminLog>) -> ClientRoutes {
+    pub fn client_routes(self: &Arc<Self>, audit_log: Arc<AuditLog>) -> ClientRoutes {
         let status = self.method(tonic_prost::ProstCodec::default, StartingNode::cluster_status);
         let routes = refusing_the_rest(Router::new().route("/gongji.v1.Cluster/Status", status));
         let (_, is_removed) = watch::channel(false);
         let limited =
             LimitedRoutes::new(routes, MAX_API_MESSAGE_BYTES, serve::MAX_BUFFERED_BYTES, Default::default())
-                .with_authorization(self.pool.node(), is_removed, Some(admin_log))
+                .with_authorization(self.pool.node(), is_removed, Some(audit_log))
                 .with_answers(Budget::new(serve::MAX_BUFFERED_BYTES));
         ClientRoutes::new(limited)
     }

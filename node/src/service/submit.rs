@@ -13,14 +13,14 @@ use crate::propose::screening::MEETS_BUG;
 use crate::propose::{Admission, RETRY_AFTER};
 use crate::service::shared::Shared;
 use crate::trust::identity::Identity;
-use crate::trust::seal::{MessageSeal, check_canonical_form};
+use crate::trust::sender_signature::{MessageSignature, check_canonical_form};
 use ::ledger::{Answer, Call, Caller, Province, RequestId, Sender, Transaction};
 use bytes::{Bytes, BytesMut};
 use prost::Message;
 use proto::status;
 use proto::v1::{self as pb, Reason};
 use state::batch::Answers;
-use state::batch::SealedTransactions;
+use state::batch::SignedTransactions;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant, UNIX_EPOCH};
@@ -149,11 +149,11 @@ struct Submission {
     /// The transactions that have passed all checks so far.
     transactions: Vec<Transaction>,
     /// Present if the sender has sealed the message.
-    sealed: Option<SealedMessage>,
+    sealed: Option<SignedMessage>,
 }
 
 /// A seal that is not verified yet, with all transactions in the form in which they were signed.
-struct SealedMessage {
+struct SignedMessage {
     seal: pb::Seal,
     transactions: Vec<pb::Transaction>,
 }
@@ -162,7 +162,7 @@ impl Submission {
     fn new(count: usize, seal: Option<pb::Seal>) -> Submission {
         let requests = Vec::with_capacity(count);
         let transactions = Vec::with_capacity(count);
-        let sealed = seal.map(|seal| SealedMessage { seal, transactions: Vec::with_capacity(count) });
+        let sealed = seal.map(|seal| SignedMessage { seal, transactions: Vec::with_capacity(count) });
         Submission { requests, transactions, sealed }
     }
 
@@ -306,7 +306,7 @@ impl Submitter {
 
     /// Admits a message, and removes the transactions that must not be proposed. Fails if none of them can be
     /// proposed now. The permit must be held until they are decided.
-    async fn admit(&self, submission: &mut Submission) -> Result<(Permit, Option<MessageSeal>), Reason> {
+    async fn admit(&self, submission: &mut Submission) -> Result<(Permit, Option<MessageSignature>), Reason> {
         let Submitter { shared, origin, identity, .. } = self;
 
         // A message must not wait for the join, because the cluster may have revoked its certificate.
@@ -339,7 +339,7 @@ impl Submitter {
             let fresh = shared.wait_until_fresh(None).await;
             fresh.map_err(|status| status::reason_of(&status).unwrap_or(Reason::NoLeader))?;
         }
-        let seal = self.verify_seal(submission);
+        let seal = self.verify_signature(submission);
 
         let mut authorized = authorized.into_iter();
         submission.retain(|transaction, signed| {
@@ -359,7 +359,7 @@ impl Submitter {
             }
             Ok(())
         });
-        if submission.sealed.is_none() && shared.required_seal_check().is_some() {
+        if submission.sealed.is_none() && shared.required_signature_check().is_some() {
             return Err(Reason::SealMissing);
         }
 
@@ -430,7 +430,7 @@ impl Submitter {
     }
 
     /// Verifies the seal of a message, if it has one.
-    fn verify_seal(&self, submission: &Submission) -> Result<Option<MessageSeal>, wire::BadField> {
+    fn verify_signature(&self, submission: &Submission) -> Result<Option<MessageSignature>, wire::BadField> {
         let Some(sealed) = &submission.sealed else { return Ok(None) };
         let Some(seals) = &self.shared.seals else {
             return Err(wire::BadField::new("seal", "cannot be checked here: the node has no certificates"));
@@ -443,7 +443,7 @@ impl Submitter {
 /// Prepares the transactions of an unsealed message for the log. Their `signature` field is cleared,
 /// because nobody checks it and the log would keep it for ever. It stays if the ledger has remembered the
 /// request's answer with it.
-async fn strip_signatures(shared: &Shared, mut transactions: Vec<Transaction>) -> SealedTransactions {
+async fn strip_signatures(shared: &Shared, mut transactions: Vec<Transaction>) -> SignedTransactions {
     if transactions.iter().any(|transaction| !transaction.signature.is_empty())
         && is_level_active(&shared.state, ::ledger::level::IGNORED_SIGNATURES)
     {

@@ -12,7 +12,7 @@ use crate::service::shared::Shared;
 use futures::stream::BoxStream;
 use proto::status;
 use proto::v1::Reason;
-use state::batch::SealedTransactions;
+use state::batch::SignedTransactions;
 use state::{JournalPage, JournalRecord, State};
 use std::pin::pin;
 use std::sync::Arc;
@@ -155,8 +155,8 @@ fn check_not_rolled_back(shared: &Shared, from: u64) -> Result<(), Status> {
 }
 
 /// The transactions of a journal record, with the seals of their senders.
-pub(super) fn transactions_of(record: &JournalRecord) -> Result<&SealedTransactions, Status> {
-    let decoded = record.batch.sealed().map(|(_, sealed)| sealed);
+pub(super) fn transactions_of(record: &JournalRecord) -> Result<&SignedTransactions, Status> {
+    let decoded = record.batch.signed().map(|(_, signed)| signed);
     decoded.map_err(|error| Status::data_loss(format!("entry {}: {error}", record.index)))
 }
 

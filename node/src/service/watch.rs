@@ -7,13 +7,13 @@ use super::subscription::{self, StreamEncoder, transactions_of};
 use super::{Reply, fault_status};
 use crate::listener::Origin;
 use crate::service::shared::Shared;
-use crate::trust::seal::seal_to_proto;
+use crate::trust::sender_signature::signature_to_proto;
 use ::ledger::{Caller, Position, Stamp};
 use futures::stream::BoxStream;
 use prost::Message;
 use proto::status;
 use proto::v1::{self as pb, watch_response::Kind};
-use state::batch::SealedTransactions;
+use state::batch::SignedTransactions;
 use state::{JournalPage, JournalRecord, State};
 use std::sync::Arc;
 use tonic::metadata::MetadataValue;
@@ -91,18 +91,25 @@ impl WatchEncoder {
         } else {
             Vec::new()
         };
-        let mut visible_seals = Vec::new();
+        let mut visible_signatures = Vec::new();
         if self.request.with_seals && !self.viewer.identity().is_loader() {
-            let SealedTransactions { transactions, seals, .. } = transactions_of(record)?;
+            let SignedTransactions { transactions, seals, .. } = transactions_of(record)?;
             let position = Position::first_of(record.index);
             let read = state.read_blocking(|reader| {
                 let may_watch = |caller: &Caller| self.viewer.may_watch(reader, caller, position);
-                seals.iter().filter_map(|seal| seal_to_proto(seal, transactions, may_watch)).collect()
+                seals.iter().filter_map(|seal| signature_to_proto(seal, transactions, may_watch)).collect()
             });
-            visible_seals = read.map_err(fault_status)?;
+            visible_signatures = read.map_err(fault_status)?;
         }
         let stamp = Some(wire::stamp_to_proto(Stamp(record.stamp)));
-        Ok(pb::Entry { index: record.index, stamp, decisions, seals: visible_seals, more: false, senders })
+        Ok(pb::Entry {
+            index: record.index,
+            stamp,
+            decisions,
+            seals: visible_signatures,
+            more: false,
+            senders,
+        })
     }
 
     /// The part of a decision that the client gets.

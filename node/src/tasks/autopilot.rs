@@ -2,7 +2,7 @@
 
 use super::progress::Health;
 use crate::autopilot::{Action, AutopilotSettings, AutopilotStatus, History, Reports, decide};
-use crate::health::admin_log::AdminLog;
+use crate::health::audit_log::AuditLog;
 use crate::peers::{Peers, StatusDetail};
 use crate::raft::{Consensus, NodeId, RaftStatus};
 use parking_lot::Mutex;
@@ -21,14 +21,14 @@ const ACTION_TIMEOUT: Duration = Duration::from_secs(30);
 /// The time for which a new leader is awaited. If the transfer fails, this node may be elected again, and must go on sampling.
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(5);
 /// The name of the autopilot in the trail.
-const TRAIL_NAME: &str = "autopilot";
+const AUDIT_LOG_NAME: &str = "autopilot";
 
 /// The task that runs the autopilot.
 pub(crate) struct Autopilot {
     pub consensus: Consensus,
     pub peers: Arc<Peers>,
     pub health: Arc<Health>,
-    pub admin_log: Option<Arc<AdminLog>>,
+    pub audit_log: Option<Arc<AuditLog>>,
     /// What the autopilot has done on this node, and what it cannot do.
     pub status: Mutex<AutopilotStatus>,
 }
@@ -126,8 +126,8 @@ impl Autopilot {
     fn record(&self, action: impl ToString, outcome: &str) {
         let action = action.to_string();
         tracing::warn!(action, outcome, "the autopilot steps in");
-        if let Some(trail) = &self.admin_log {
-            trail.record(TRAIL_NAME, &action, outcome);
+        if let Some(audit_log) = &self.audit_log {
+            audit_log.record(AUDIT_LOG_NAME, &action, outcome);
         }
     }
 

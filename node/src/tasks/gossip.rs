@@ -5,7 +5,7 @@
 //! * At the same log index, all nodes must have the same digest. If a majority of the responses has another
 //!   one, this node has diverged, and stops.
 
-use crate::health::admin_log::AdminLog;
+use crate::health::audit_log::AuditLog;
 use crate::health::last_backup::Confirmations;
 use crate::peers::{Peers, StatusDetail};
 use crate::raft::transport::ConnectionPool;
@@ -34,7 +34,7 @@ pub(crate) struct Gossip {
     pub peers: Arc<Peers>,
     pub applied: watch::Receiver<u64>,
     pub confirmed: Arc<Confirmations>,
-    pub admin_log: Option<Arc<AdminLog>>,
+    pub audit_log: Option<Arc<AuditLog>>,
 }
 
 impl Gossip {
@@ -87,7 +87,7 @@ impl Gossip {
             match gossip.fetch_revocations(node, &member, certificate.clone()).await {
                 Ok(false) => {}
                 Ok(true) => {
-                    if let Some(log) = &gossip.admin_log {
+                    if let Some(log) = &gossip.audit_log {
                         log.record(
                             &format!("node/{node}"),
                             "give a newer revocation list to this node",

@@ -9,9 +9,10 @@
 //! * `autopilot` replaces absent voters, and returns the lead to preferred nodes.
 //! * `scrub` reads all files from time to time, and repairs damage.
 //! * `backfill` fills the gaps of the journal from other nodes.
-//! * `trail` signs the end of the audit trail.
+//! * `audit_log` signs the end of the audit log.
 //! * `warnings` finds problems of the node before they lead to an outage.
 
+pub(crate) mod audit_log;
 pub(crate) mod autopilot;
 pub(crate) mod backfill;
 pub(crate) mod gossip;
@@ -23,7 +24,6 @@ pub(crate) mod restrictions;
 pub(crate) mod scrub;
 pub(crate) mod survey;
 pub(crate) mod tick;
-pub(crate) mod trail;
 pub(crate) mod warnings;
 
 use std::sync::Arc;

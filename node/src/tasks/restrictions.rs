@@ -9,7 +9,7 @@ use crate::offline::backup::first_index;
 use crate::propose::Proposer;
 use crate::raft::transport::ConnectionPool;
 use crate::raft::{Consensus, removed_nodes};
-use crate::trust::seal::SealCheck;
+use crate::trust::sender_signature::SignatureCheck;
 use ledger::level;
 use ledger::rules::SetRestrictions;
 use ledger::state::RestrictionsRecord;
@@ -25,7 +25,7 @@ pub(crate) struct Restrictions {
     pub state: State,
     pub pool: Arc<ConnectionPool>,
     pub proposer: Proposer,
-    pub seals: Option<Arc<SealCheck>>,
+    pub seals: Option<Arc<SignatureCheck>>,
 }
 
 impl Restrictions {

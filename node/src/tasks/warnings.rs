@@ -4,7 +4,7 @@
 
 use super::autopilot::Autopilot;
 use super::scrub::Scrub;
-use crate::health::admin_log::AdminLog;
+use crate::health::audit_log::AuditLog;
 use crate::health::last_backup::Confirmations;
 use crate::health::last_survey::RaisedWarning;
 use crate::notary::Notary;
@@ -46,7 +46,7 @@ pub(crate) struct Warnings {
     pub confirmed: Arc<Confirmations>,
     pub scrub: Arc<Scrub>,
     pub autopilot: Arc<Autopilot>,
-    pub admin_log: Option<Arc<AdminLog>>,
+    pub audit_log: Option<Arc<AuditLog>>,
     /// The nodes that have reported that the cluster has overruled their history, each with an index.
     pub overruled_peers: Mutex<BTreeMap<NodeId, u64>>,
 }
@@ -62,8 +62,8 @@ impl Warnings {
             index,
             "acknowledged payments may be lost: the node has entries that the cluster lacks"
         );
-        if let Some(admin_log) = &self.admin_log {
-            admin_log.record(&format!("node/{node}"), "overruled", &format!("at log index {index}"));
+        if let Some(audit_log) = &self.audit_log {
+            audit_log.record(&format!("node/{node}"), "overruled", &format!("at log index {index}"));
         }
     }
 

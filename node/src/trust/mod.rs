@@ -9,4 +9,4 @@ pub mod identity;
 pub mod issue;
 mod revocation_set;
 pub(crate) mod revocations;
-pub(crate) mod seal;
+pub(crate) mod sender_signature;

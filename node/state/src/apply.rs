@@ -61,7 +61,7 @@ impl Inner {
     /// Applies an entry. The caller holds `applying`.
     fn apply_one(&self, entry: Entry) -> Result<Answers, Fault> {
         let index = entry.log.index;
-        let content = entry.batch.as_ref().map(Batch::sealed).transpose();
+        let content = entry.batch.as_ref().map(Batch::signed).transpose();
         let content = content.map_err(|error| Fault::undecodable(format!("log entry {index}"), error))?;
 
         let mut memory = self.settings.reads.time_lock(|| self.memory.write());
@@ -71,17 +71,17 @@ impl Inner {
             let hint = "report this: entries must be applied in order";
             return Err(Fault::corrupt(format!("log entry {index}"), what, hint));
         }
-        if let Some((_, sealed)) = content {
-            check_rule_levels(&sealed.transactions)?;
+        if let Some((_, signed)) = content {
+            check_rule_levels(&signed.transactions)?;
         }
 
         // Nobody sees half an entry: after a panic, the state is poisoned before the lock is released, and readers check
         // for that.
         let answers = self.poison.run("apply entry", &self.dir, || {
-            let Some((stamp, sealed)) = content else { return Ok(Vec::new()) };
+            let Some((stamp, signed)) = content else { return Ok(Vec::new()) };
             let at = At { index, stamp: *stamp };
             let apply =
-                || ledger::apply_with_senders(&mut memory.ledger, at, &sealed.transactions, &sealed.senders);
+                || ledger::apply_with_senders(&mut memory.ledger, at, &signed.transactions, &signed.senders);
             catch_unwind(AssertUnwindSafe(apply))
                 .map_err(|panic| Fault::Panicked { index, panic: TaskError::panicked(&*panic).to_string() })
         })?;

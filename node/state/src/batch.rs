@@ -2,9 +2,9 @@
 //!
 //! The log, the contract, the journal, the notary and the callers share one copy of both.
 
-mod sealed;
+mod signed;
 
-pub use sealed::{Seal, SealedTransactions};
+pub use signed::{SenderSignature, SignedTransactions};
 
 use bytes::Bytes;
 use ledger::{Answer, Senders, Stamp, Transaction, codec};
@@ -24,7 +24,7 @@ pub struct Batch(Arc<BatchInner>);
 
 struct BatchInner {
     bytes: Bytes,
-    decoded: OnceLock<(Stamp, SealedTransactions)>,
+    decoded: OnceLock<(Stamp, SignedTransactions)>,
     /// The batch from which [`Batch::without_decoded`] has made this one.
     original: Weak<BatchInner>,
 }
@@ -36,18 +36,18 @@ impl Batch {
     }
 
     /// Creates a batch with the leader's timestamp.
-    pub fn new(stamp: Stamp, transactions: impl Into<SealedTransactions>) -> Batch {
-        let sealed = transactions.into();
-        let mut bytes = Vec::with_capacity((1 + sealed.transactions.len()) * TRANSACTION_BYTES);
-        if sealed.senders.is_empty() {
-            codec::encode_into(&(stamp, &sealed), &mut bytes);
+    pub fn new(stamp: Stamp, transactions: impl Into<SignedTransactions>) -> Batch {
+        let signed = transactions.into();
+        let mut bytes = Vec::with_capacity((1 + signed.transactions.len()) * TRANSACTION_BYTES);
+        if signed.senders.is_empty() {
+            codec::encode_into(&(stamp, &signed), &mut bytes);
         } else {
             bytes.push(WITH_SENDERS);
-            codec::encode_into(&(stamp, &sealed, &sealed.senders), &mut bytes);
+            codec::encode_into(&(stamp, &signed, &signed.senders), &mut bytes);
         }
         Batch(Arc::new(BatchInner {
             bytes: bytes.into(),
-            decoded: OnceLock::from((stamp, sealed)),
+            decoded: OnceLock::from((stamp, signed)),
             original: Weak::new(),
         }))
     }
@@ -88,11 +88,11 @@ impl Batch {
 
     /// The timestamp and the transactions.
     pub fn content(&self) -> Result<(Stamp, &[Transaction]), codec::DecodeError> {
-        self.sealed().map(|(stamp, sealed)| (*stamp, &sealed.transactions[..]))
+        self.signed().map(|(stamp, signed)| (*stamp, &signed.transactions[..]))
     }
 
     /// The timestamp, and the transactions with their senders and seals.
-    pub fn sealed(&self) -> Result<&(Stamp, SealedTransactions), codec::DecodeError> {
+    pub fn signed(&self) -> Result<&(Stamp, SignedTransactions), codec::DecodeError> {
         if let Some(content) = self.0.decoded.get() {
             return Ok(content);
         }
@@ -101,14 +101,14 @@ impl Batch {
     }
 }
 
-fn decode(bytes: &[u8]) -> Result<(Stamp, SealedTransactions), codec::DecodeError> {
+fn decode(bytes: &[u8]) -> Result<(Stamp, SignedTransactions), codec::DecodeError> {
     let Some(bytes) = bytes.strip_prefix(&[WITH_SENDERS]) else { return codec::decode(bytes) };
-    let (stamp, sealed, senders): (Stamp, SealedTransactions, Senders) = codec::decode(bytes)?;
+    let (stamp, signed, senders): (Stamp, SignedTransactions, Senders) = codec::decode(bytes)?;
     // Every batch has only one encoding.
     if senders.is_empty() {
         return Err(codec::DecodeError::Layout);
     }
-    Ok((stamp, SealedTransactions { senders, ..sealed }))
+    Ok((stamp, SignedTransactions { senders, ..signed }))
 }
 
 impl fmt::Debug for Batch {
@@ -202,7 +202,7 @@ mod tests {
     fn senders_stay_with_their_transactions_and_take_few_bytes() {
         let sender = |name| Sender::named(Reference::new(name).expect("a name"));
         let tick = host::clock::unsigned_transaction(Stamp(1), Caller::Node, Call::Tick(Tick));
-        let ticks = |count| SealedTransactions::from(vec![tick.clone(); count]);
+        let ticks = |count| SignedTransactions::from(vec![tick.clone(); count]);
         let mut content = ticks(1);
         content.append(ticks(2).sent_by(sender("gateway/41")));
         content.append(ticks(96).sent_by(sender("gateway/41")));
@@ -214,7 +214,7 @@ mod tests {
 
         let stored = Batch::from_bytes(Batch::new(Stamp(7), content.clone()).bytes().clone());
         assert_eq!(stored.stamp(), Some(Stamp(7)));
-        assert_eq!(stored.sealed(), Ok(&(Stamp(7), content)));
+        assert_eq!(stored.signed(), Ok(&(Stamp(7), content)));
         let nameless = Batch::new(Stamp(7), ticks(101));
         assert_eq!(nameless.bytes()[0], codec::VERSION, "programs without senders read it");
         assert!(stored.bytes().len() - nameless.bytes().len() < 101);

@@ -78,7 +78,7 @@ impl State {
 
     /// Runs some work in an entry of this time, and rolls it back. Returns the last applied index, and the result. There is
     /// none after a panic of the work, which leaves the state as it was. Fails if the state is poisoned.
-    pub fn dry_run<T>(
+    pub fn with_dry_run<T>(
         &self,
         _: Attempt,
         stamp: Stamp,
@@ -99,7 +99,7 @@ impl State {
         };
         let result = inner
             .poison
-            .run("forecast", &inner.dir, || Ok(ledger::dry_run(&mut memory.ledger, at, caught)))?;
+            .run("forecast", &inner.dir, || Ok(ledger::with_dry_run(&mut memory.ledger, at, caught)))?;
         // A record that cannot be read unwinds the work, too.
         inner.poison.check()?;
         drop(memory);
@@ -108,12 +108,12 @@ impl State {
 
     /// Returns the outcome that a transaction would have as the next entry, or none if its rule panics. Nothing changes.
     /// Fails if the state is poisoned.
-    pub fn forecast(
+    pub fn dry_run(
         &self,
         attempt: Attempt,
         stamp: Stamp,
         transaction: &Transaction,
     ) -> Result<Option<Outcome>, Fault> {
-        self.dry_run(attempt, stamp, |entry| entry.decide(transaction)).map(|(_, outcome)| outcome)
+        self.with_dry_run(attempt, stamp, |entry| entry.decide(transaction)).map(|(_, outcome)| outcome)
     }
 }

@@ -11,7 +11,7 @@ use crate::history::{Expect, Op};
 use client::v1::event::Kind;
 use client::v1::transaction::Call;
 use client::v1::{NodeStatus, Original, Transaction};
-use client::{Caller, Decision, Entry, Outcome, Reason, Receipt, RequestId};
+use client::{Caller, Decision, Entry, Outcome, Reason, RequestId, Success};
 use node::wire;
 use std::collections::{BTreeMap, HashMap};
 use std::time::{Duration, SystemTime};
@@ -30,10 +30,10 @@ type Position = (u64, u32);
 fn first_answer(outcome: &Outcome) -> Outcome {
     let mut outcome = outcome.clone();
     match &mut outcome {
-        Outcome::Done(receipt) => receipt.repeated = false,
+        Outcome::Done(success) => success.repeated = false,
         // It was done, and another transaction reversed it later.
-        Outcome::Reversed { receipt, .. } => {
-            outcome = Outcome::Done(Receipt { repeated: false, ..receipt.clone() });
+        Outcome::Reversed { success, .. } => {
+            outcome = Outcome::Done(Success { repeated: false, ..success.clone() });
         }
         Outcome::Refused(refused) => {
             refused.repeated = false;
@@ -46,7 +46,7 @@ fn first_answer(outcome: &Outcome) -> Outcome {
 
 fn position(outcome: &Outcome) -> Option<Position> {
     match outcome {
-        Outcome::Done(receipt) | Outcome::Reversed { receipt, .. } => Some((receipt.index, receipt.place)),
+        Outcome::Done(success) | Outcome::Reversed { success, .. } => Some((success.index, success.place)),
         Outcome::Refused(refused) => Some((refused.index, refused.place)),
         Outcome::Unknown(_) => None,
     }
@@ -55,7 +55,7 @@ fn position(outcome: &Outcome) -> Option<Position> {
 /// Returns true if the ledger remembered the answer from an earlier attempt.
 pub fn is_repeated(outcome: &Outcome) -> bool {
     match outcome {
-        Outcome::Done(receipt) | Outcome::Reversed { receipt, .. } => receipt.repeated,
+        Outcome::Done(success) | Outcome::Reversed { success, .. } => success.repeated,
         Outcome::Refused(refused) => refused.repeated,
         Outcome::Unknown(_) => false,
     }
@@ -74,8 +74,8 @@ fn is_reversed_before_arrival(outcome: &Outcome) -> bool {
 
 /// The request that a reversal blocks because it had not arrived.
 fn blocked_request(outcome: &Outcome) -> Option<RequestId> {
-    let Outcome::Done(receipt) = outcome else { return None };
-    let reversed = receipt.reversed().filter(|reversed| reversed.found() == Original::NotArrived)?;
+    let Outcome::Done(success) = outcome else { return None };
+    let reversed = success.reversed().filter(|reversed| reversed.found() == Original::NotArrived)?;
     reversed.original.parse().ok()
 }
 
@@ -295,7 +295,7 @@ fn is_internal(decision: &Decision) -> bool {
         (Caller::Node, _) => decision.transaction.as_ref().is_none_or(|transaction| {
             matches!(transaction.call, Some(Call::Tick(_) | Call::SetRestrictions(_)))
         }),
-        (Caller::National, Outcome::Done(receipt)) => receipt.events.iter().all(|event| {
+        (Caller::National, Outcome::Done(success)) => success.events.iter().all(|event| {
             use Kind::{LedgerBegun, ProvinceRegistered, RulesActivated};
             matches!(event.kind, Some(LedgerBegun(_) | ProvinceRegistered(_) | RulesActivated(_)))
         }),
@@ -404,8 +404,8 @@ fn count_events(decisions: &[&Decision]) -> BTreeMap<String, u64> {
     let mut event_counts = BTreeMap::new();
     for decision in decisions {
         match &decision.outcome {
-            Outcome::Done(receipt) | Outcome::Reversed { receipt, .. } => {
-                for event in receipt.events.iter().filter_map(|event| event.kind.as_ref()) {
+            Outcome::Done(success) | Outcome::Reversed { success, .. } => {
+                for event in success.events.iter().filter_map(|event| event.kind.as_ref()) {
                     let text = format!("{event:?}");
                     let name = text.split('(').next().unwrap_or_default().to_owned();
                     *event_counts.entry(name).or_default() += 1;

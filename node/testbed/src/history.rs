@@ -224,7 +224,7 @@ impl History {
         let ops = self.ops.lock();
         let answers = ops.iter().flat_map(Op::answers);
         let indexes = answers.map(|answer| match answer {
-            Outcome::Done(receipt) | Outcome::Reversed { receipt, .. } => receipt.index,
+            Outcome::Done(success) | Outcome::Reversed { success, .. } => success.index,
             Outcome::Refused(refused) => refused.index,
             Outcome::Unknown(_) => 0,
         });

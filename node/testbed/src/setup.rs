@@ -144,9 +144,9 @@ pub async fn create(
         submit(client, history, enrolled, &[]).await?;
         let proposed = submit(client, history, chunk.iter().map(Family::propose).collect(), &[]).await?;
         for (family, outcome) in chunk.iter_mut().zip(proposed) {
-            let receipt = outcome.done().ok();
+            let success = outcome.done().ok();
             family.relation =
-                receipt.as_ref().and_then(|receipt| receipt.relation()).unwrap_or_default().into();
+                success.as_ref().and_then(|success| success.relation()).unwrap_or_default().into();
         }
         let accepted = chunk.iter().flat_map(&accept).collect();
         // Under the policy of October 2026, the donor has bound her relative alone.

@@ -14,7 +14,7 @@ const HERS: (&str, &str) = ("gongji-person", DAUGHTER);
 async fn bound() -> (Fixture, Http, String) {
     let scene = Fixture::new().await;
     bind(&scene.cluster, yuan("100.00")).await;
-    scene.keep_outside().await;
+    scene.hold_externally().await;
     let folder = scene.nation.certificate("app", &["platform"]);
     let stream = connect(&scene.nation, scene.cluster.node.api_address(), &TLS13, Some(&folder)).await;
     let mut app = Http::over(stream.expect("a connection")).await;

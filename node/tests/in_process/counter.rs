@@ -71,7 +71,7 @@ async fn a_donor_finds_her_credits_debits_and_applications() {
     cluster.done(suzhou.book_credit(DAUGHTER, yuan("40.00"), CreditKind::Interest, "LX-1")).await;
     cluster.done(suzhou.debit_account(DAUGHTER, yuan("15.00"), DebitReason::Correction, "GZ-1")).await;
     bind(cluster, yuan("100.00")).await;
-    scene.keep_outside().await;
+    scene.hold_externally().await;
     let app = scene.reader(&format!("platform:{DAUGHTER}"));
     let relation = app.relations(DAUGHTER, Side::Donor).all().await.expect("a list").remove(0).relation;
     let newest = async || app.applications(DAUGHTER).all().await.expect("a list").remove(0).application;
@@ -169,7 +169,7 @@ async fn a_refund_counts_in_its_own_month_and_payments_are_listed_by_day_and_sta
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_trail_says_who_looked_at_whose_records() {
+async fn the_audit_log_says_who_looked_at_whose_records() {
     let scene = Fixture::new().await;
     // No day ends during the test.
     crate::single_node::set(&scene.cluster.clock, scene.cluster.clock.now().day().next().start().0);
@@ -198,7 +198,7 @@ async fn the_trail_says_who_looked_at_whose_records() {
     ledger.feed(pb::FeedRequest::default()).await.expect("it begins");
     ledger.watch(pb::WatchRequest::default()).await.expect("it begins");
 
-    let (lines, broken) = node::health::admin_log::read(&scene.nation.path("data")).expect("a trail");
+    let (lines, broken) = node::health::audit_log::read(&scene.nation.path("data")).expect("a trail");
     let lines = lines.iter().map(|line| serde_json::from_str::<serde_json::Value>(line).expect("an object"));
     let looks = lines.filter_map(|line| {
         let (who, serial) = line["who"].as_str()?.split_once(", certificate ")?;

@@ -18,8 +18,8 @@ async fn formed(nation: &Nation, settings: Settings) -> Node {
 async fn enrol(client: &Client) -> Result<String, Error> {
     let suzhou = client.acting_as(Caller::agency("320500"));
     let outcome = suzhou.enrol_person(PERSON, Insurance::Employee, "320500").send().await?;
-    let receipt = outcome.done().expect("done");
-    Ok(format!("{}-{}", receipt.index, receipt.place))
+    let success = outcome.done().expect("done");
+    Ok(format!("{}-{}", success.index, success.place))
 }
 
 fn reason(error: Error) -> Option<Reason> {
@@ -44,7 +44,7 @@ async fn a_change_and_a_look_have_the_name_of_the_clerk() {
     let sender = auditor.decision_record(&decision).await.expect("recorded").value.sender.expect("a sender");
     assert_eq!((sender.name.as_str(), sender.approver.as_str()), (CLERK, "wang.fang"));
     stop(vec![node]).await;
-    let (lines, _) = node::health::admin_log::read(&nation.path("data")).expect("a trail");
+    let (lines, _) = node::health::audit_log::read(&nation.path("data")).expect("a trail");
     let who = format!("{CLERK}, certificate {}", sender.serial);
     assert!(lines.iter().any(|line| line.contains(&who) && line.contains(PERSON)), "{lines:#?}");
 }

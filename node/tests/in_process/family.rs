@@ -1,7 +1,7 @@
 //! A daughter in Suzhou, her father in Zhengzhou, and the hospital that he goes to.
 
 use crate::single_node::SingleNode;
-use client::{Caller, InstitutionKind, Insurance, Kinship, Receipt, Yuan};
+use client::{Caller, InstitutionKind, Insurance, Kinship, Success, Yuan};
 use std::time::Duration;
 
 pub const DAUGHTER: &str = "6f9619ff-8b86-4011-b42d-00c04fc964ff";
@@ -52,7 +52,7 @@ pub async fn populate(one: &SingleNode, account: Yuan) {
 /// The daughter asks to give to her father. Gives the relation, which waits for him.
 pub async fn propose(one: &SingleNode) -> String {
     let hers = one.acting_as(Caller::person(DAUGHTER));
-    let proposed: Receipt = one.done(hers.propose_relation(DAUGHTER, FATHER, Kinship::Parent)).await;
+    let proposed: Success = one.done(hers.propose_relation(DAUGHTER, FATHER, Kinship::Parent)).await;
     proposed.relation().expect("a proposal names its relation").to_owned()
 }
 

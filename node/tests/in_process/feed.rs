@@ -58,7 +58,7 @@ impl Fixture {
     }
 
     /// Jiangsu keeps its accounts in its own book from now on.
-    pub async fn keep_outside(&self) {
+    pub async fn hold_externally(&self) {
         let cluster = &self.cluster;
         let soon = self.cluster.now() + Duration::from_secs(60);
         cluster.done(cluster.acting_as(Caller::province("32")).set_account_keeping("32", soon, true)).await;
@@ -329,11 +329,11 @@ async fn applications_are_between_the_donor_and_her_province() {
     let his = cluster.acting_as(Caller::person(FATHER));
     let relation = propose(cluster).await;
     cluster.done(his.accept_relation(&relation)).await;
-    fixture.keep_outside().await;
+    fixture.hold_externally().await;
     let apply = async |amount| {
-        let receipt = cluster.done(hers.set_quota(&relation, yuan(amount))).await;
-        assert!(matches!(receipt.raise(), Some(Raise::Applied(made)) if made.amount == amount));
-        receipt.application().expect("an application").to_owned()
+        let success = cluster.done(hers.set_quota(&relation, yuan(amount))).await;
+        assert!(matches!(success.raise(), Some(Raise::Applied(made)) if made.amount == amount));
+        success.application().expect("an application").to_owned()
     };
     let debited = cluster.done(jiangsu.debit_available(DAUGHTER, DebitReason::Returned, "R-1")).await;
     assert_eq!(debited.debited().expect("a debit").amount, "1000.00");

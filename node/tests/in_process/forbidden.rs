@@ -13,7 +13,7 @@ async fn a_forbidden_attempt_has_one_line_however_often_it_is_made() {
         bridge.register_death(PERSON).send().await.expect_err("no job of a bridge");
     }
     node.shutdown().await;
-    let (lines, _) = node::health::admin_log::read(&nation.path("data")).expect("an audit log");
+    let (lines, _) = node::health::audit_log::read(&nation.path("data")).expect("an audit log");
     for attempt in ["try register_death", "try /gongji.v1.Query/GetBalances"] {
         let count = lines.iter().filter(|line| line.contains("bridge/32") && line.contains(attempt)).count();
         // The next ten minutes may have begun meanwhile.

@@ -33,8 +33,8 @@ async fn a_reversed_payment_is_reversed_for_whoever_asks_again() {
     let reversal = cluster.done(hospital.reverse(id)).await;
     let reversed_by = format!("{}-{}", reversal.index, reversal.place);
     for outcome in [sent(payment).await, hospital.ask_again(id).await.expect("answered")] {
-        let Outcome::Reversed { receipt, by } = &outcome else { panic!("{outcome:?}") };
-        assert_eq!((receipt.index, by), (paid.index, &reversed_by));
+        let Outcome::Reversed { success, by } = &outcome else { panic!("{outcome:?}") };
+        assert_eq!((success.index, by), (paid.index, &reversed_by));
         assert!(matches!(outcome.done(), Err(NotDone::Reversed { request, .. }) if request == id));
     }
     let Outcome::Refused(refusal) = sent(corrected).await else { panic!("one id, one payment") };

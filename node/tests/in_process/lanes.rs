@@ -128,7 +128,7 @@ async fn a_long_message_keeps_its_order_over_several_entries() {
     let batch: Vec<Prepared> = persons.iter().map(enrol).chain(persons.iter().map(credit)).collect();
     let receipts = suzhou.submit_batch(&batch).await.into_iter();
     let receipts = receipts.map(|answer| answer.expect("answered").done().expect("done"));
-    let places: Vec<_> = receipts.map(|receipt| (receipt.index, receipt.place)).collect();
+    let places: Vec<_> = receipts.map(|success| (success.index, success.place)).collect();
     assert!(places.is_sorted_by(|earlier, later| earlier < later), "{places:?}");
     assert!(places[0].0 < places[2_199].0, "one entry has all");
     cluster.node.shutdown().await;

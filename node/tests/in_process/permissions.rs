@@ -1,12 +1,12 @@
 //! Authorization: certificates decide which callers and records are open to their holder.
 
 use crate::nation::{HOSPITAL, Nation, PERSON};
-use client::{Caller, Error, InstitutionKind, Insurance, Outcome, Receipt};
+use client::{Caller, Error, InstitutionKind, Insurance, Outcome, Success};
 use proto::v1::query_client::QueryClient;
 use proto::v1::{GetActivityRequest, Reason};
 
 /// The receipt of a call that is allowed.
-pub fn done(result: Result<Outcome, Error>) -> Receipt {
+pub fn done(result: Result<Outcome, Error>) -> Success {
     result.expect("it is allowed").done().expect("it is done")
 }
 

@@ -168,10 +168,10 @@ impl History<'_> {
     async fn step(&mut self) {
         let batch: Vec<Prepared> = (0..4).filter_map(|_| self.random_transaction()).collect();
         for outcome in self.cluster.client.submit_batch(&batch).await {
-            let Outcome::Done(receipt) = outcome.expect("an outcome") else { continue };
-            for kind in receipt.events.into_iter().filter_map(|event| event.kind) {
+            let Outcome::Done(success) = outcome.expect("an outcome") else { continue };
+            for kind in success.events.into_iter().filter_map(|event| event.kind) {
                 if matches!(kind, Kind::Settled(_) | Kind::Refunded(_) | Kind::SpendAuthorised(_)) {
-                    self.requests.push(receipt.request_id);
+                    self.requests.push(success.request_id);
                 }
                 match kind {
                     Kind::RelationProposed(event) => self.relations.push(Relation {

@@ -111,7 +111,7 @@ async fn certificates_are_renewed_and_revoked_under_load_without_a_failed_call()
         assert!(load.await.expect("no call fails") > 0);
     }
     stop(nodes).await;
-    let (lines, _) = node::health::admin_log::read(&nation.path("data")).expect("a trail");
+    let (lines, _) = node::health::audit_log::read(&nation.path("data")).expect("a trail");
     assert!(lines.iter().any(|line| line.contains("revocation list")), "{lines:?}");
 }
 

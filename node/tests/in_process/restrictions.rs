@@ -105,13 +105,13 @@ fn revoked_yesterday(nation: &Nation, folder: &str) -> String {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_signs_what_was_accepted_before_the_cluster_had_a_revocation() {
     let nation = Nation::new();
-    let sealed = |node, folder| Settings { seals_from: Some(1), ..nation.settings_of(node, folder) };
-    let first = nation.formed_of(vec![sealed(NODE, "node")]).await.remove(0);
+    let signed = |node, folder| Settings { seals_from: Some(1), ..nation.settings_of(node, folder) };
+    let first = nation.formed_of(vec![signed(NODE, "node")]).await.remove(0);
     let national = nation.client(&first, &["national"]).acting_as(Caller::National);
     let list = revoked_yesterday(&nation, "national");
     let done = national.register_area("320500").send().await.expect("signed").done().expect("done");
 
-    let settings = sealed(LEARNER, "late");
+    let settings = signed(LEARNER, "late");
     fs::write(nation.path("late/ca.crl"), list).expect("written");
     let keyring = Some(client::Keyring::open(nation.path("late")).expect("a keyring"));
     let second = Node::start(Settings { keyring, ..settings }).await.expect("it starts");

@@ -48,7 +48,7 @@ type Table = BTreeMap<String, Vec<usize>>;
 /// The words around the tables.
 struct Page {
     path: &'static str,
-    verbs: &'static str,
+    transaction_types: &'static str,
     methods: &'static str,
     comma: &'static str,
 }
@@ -56,13 +56,13 @@ struct Page {
 const PAGES: [Page; 2] = [
     Page {
         path: "docs/rights.md",
-        verbs: "## Transactions\n\n| transactions | may be sent by |",
+        transaction_types: "## Transactions\n\n| transactions | may be sent by |",
         methods: "## Methods\n\n| methods | may be called by |",
         comma: ", ",
     },
     Page {
         path: "docs/zh/rights.md",
-        verbs: "## 交易\n\n| 交易 | 可以提交的名称 |",
+        transaction_types: "## 交易\n\n| 交易 | 可以提交的名称 |",
         methods: "## 方法\n\n| 方法 | 可以调用的名称 |",
         comma: "、",
     },
@@ -90,13 +90,13 @@ fn examples() -> BTreeMap<String, Value> {
     let mut examples = BTreeMap::new();
     for call in calls.fields().filter(|call| !["genesis", "tick", "set_restrictions"].contains(&call.name()))
     {
-        let verb = call.name();
-        let fields = lines.iter().find_map(|line| line.get(verb)).cloned().unwrap_or_else(|| {
+        let transaction_type = call.name();
+        let fields = lines.iter().find_map(|line| line.get(transaction_type)).cloned().unwrap_or_else(|| {
             let kind = call.kind();
             let fields = kind.as_message().expect("a message").fields();
             fields.map(|field| (field.name().to_owned(), value_of(field.name()))).collect()
         });
-        examples.insert(format!("`{verb}`"), json!({verb: fields}));
+        examples.insert(format!("`{transaction_type}`"), json!({transaction_type: fields}));
     }
 
     // These are the only rights that depend on a field.
@@ -145,11 +145,13 @@ fn attempts(example: &Value, rule_book: &str) -> Vec<pb::Transaction> {
         read.unwrap_or_else(|error| panic!("{transaction}: {error:?}"))
     });
 
-    let verb = node::wire::transaction_from_proto(&attempts[0]).expect("a valid example").call.name();
+    let transaction_type =
+        node::wire::transaction_from_proto(&attempts[0]).expect("a valid example").call.name();
     let rows = rule_book.lines().map(|line| line.split('|').skip(1).map(str::trim).collect::<Vec<_>>());
-    let is_verb = |cell: &str| cell.replace(['`', '_'], "").eq_ignore_ascii_case(verb);
-    let row = rows.into_iter().find(|cells| cells.first().is_some_and(|first| is_verb(first)));
-    let row = row.unwrap_or_else(|| panic!("docs/rules.md lacks {verb}: run scripts/golden.sh"));
+    let is_transaction_type =
+        |cell: &str| cell.replace(['`', '_'], "").eq_ignore_ascii_case(transaction_type);
+    let row = rows.into_iter().find(|cells| cells.first().is_some_and(|first| is_transaction_type(first)));
+    let row = row.unwrap_or_else(|| panic!("docs/rules.md lacks {transaction_type}: run scripts/golden.sh"));
     attempts.into_iter().zip(&row[1..]).filter(|(_, cell)| !cell.is_empty()).map(|(sent, _)| sent).collect()
 }
 
@@ -173,7 +175,7 @@ async fn admitted(channel: &Channel, transactions: Vec<pb::Transaction>) -> Vec<
     results.iter().map(is_admitted).collect()
 }
 
-async fn find_verbs(channels: &[Channel]) -> Table {
+async fn find_transaction_types(channels: &[Channel]) -> Table {
     let rule_book = read("docs/rules.md");
     let (_, rule_book) = rule_book.split_once(MARKER).expect("the rule book's table");
     let mut labels = Vec::new();
@@ -235,12 +237,13 @@ async fn the_manual_has_the_rights_that_a_node_grants() {
     let node = nation.formed().await;
     nation.register_hospital(&node).await;
     let channels = NAMES.map(|name| nation.client(&node, &[name]).channel());
-    let verbs = find_verbs(&channels).await;
+    let transaction_types = find_transaction_types(&channels).await;
     let methods = find_methods(&channels).await;
     node.shutdown().await;
 
     for page in PAGES {
-        let tables = markdown(page.verbs, &verbs, page.comma) + &markdown(page.methods, &methods, page.comma);
+        let tables = markdown(page.transaction_types, &transaction_types, page.comma)
+            + &markdown(page.methods, &methods, page.comma);
         let text = read(page.path);
         let (by_hand, generated) = text.split_once(MARKER).expect("the marker before the tables");
         if std::env::var_os("UPDATE_GOLDENFILES").is_some() {

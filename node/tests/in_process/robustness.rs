@@ -5,7 +5,7 @@ use crate::support::{TIMEOUT, form_cluster, peer_header, single_node, stop, wait
 use ledger::rules::Tick;
 use ledger::{Call, Caller, RequestId, Transaction, codec};
 use node::Node;
-use node::state::batch::SealedTransactions;
+use node::state::batch::SignedTransactions;
 use proto::v1::{self as pb, Reason};
 
 fn transaction(caller: Caller, call: Call) -> Transaction {
@@ -40,7 +40,7 @@ async fn a_page_token_of_another_list_is_refused_and_wedges_nothing() {
 async fn more_transactions_than_an_entry_holds_are_not_proposed_for_a_peer() {
     let (_dir, cluster) = single_node().await;
     let many: Vec<Transaction> = (0..65_537).map(|_| transaction(Caller::Node, Call::Tick(Tick))).collect();
-    let transactions = codec::encode(&SealedTransactions::from(many)).into();
+    let transactions = codec::encode(&SignedTransactions::from(many)).into();
     let header = Some(peer_header(&cluster.client, cluster.node.id()).await);
     let stub = pb::peer_client::PeerClient::connect(format!("http://{}", cluster.node.peer_address())).await;
     let mut stub = stub.expect("it listens").max_encoding_message_size(64 << 20);

@@ -155,8 +155,8 @@ async fn a_person_sees_grants_and_payments_page_by_page() {
     let hospital = cluster.acting_as(Caller::institution(HOSPITAL));
     let mut paid = Vec::new();
     for _ in 0..3 {
-        let receipt = cluster.done(hospital.settle(FATHER, HOSPITAL, yuan("5.00"))).await;
-        paid.insert(0, receipt.settled().expect("a settlement").payment.clone());
+        let success = cluster.done(hospital.settle(FATHER, HOSPITAL, yuan("5.00"))).await;
+        paid.insert(0, success.settled().expect("a settlement").payment.clone());
     }
 
     let grants = cluster.client.grants(DAUGHTER).page_size(2).all().await.expect("answered");

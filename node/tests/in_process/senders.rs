@@ -134,8 +134,8 @@ async fn the_agency_concerned_learns_the_sender_and_pages_lose_nothing() {
     let batch: Vec<_> = (1..=3_000).map(enrol).collect();
     let mut ids = Vec::new();
     for outcome in national.submit_batch(&batch).await {
-        let receipt = outcome.expect("allowed").done().expect("done");
-        ids.push((receipt.index, receipt.place));
+        let success = outcome.expect("allowed").done().expect("done");
+        ids.push((success.index, success.place));
     }
     ids.sort_unstable();
     let ids: Vec<String> = ids.iter().rev().map(|(index, place)| format!("{index}-{place}")).collect();

@@ -1,6 +1,6 @@
 //! Nodes in this process, and a client of one of them. The tests of the program use this file, too.
 
-use client::{Call, Caller, Client, Outcome, Receipt, RequestId, Verb};
+use client::{Call, Caller, Client, Outcome, RequestId, Success, TransactionType};
 use node::console::ConsoleSettings;
 use node::host::clock::Clock;
 use node::raft::consensus::RaftSettings;
@@ -139,12 +139,12 @@ impl SingleNode {
     }
 
     /// The outcome of a call that is made at the node's own time.
-    pub async fn send<V: Verb>(&self, call: Call<V>) -> Outcome {
+    pub async fn send<V: TransactionType>(&self, call: Call<V>) -> Outcome {
         sent(call.with_request_id(self.id())).await
     }
 
     /// The receipt of a call that is made at the node's own time.
-    pub async fn done<V: Verb>(&self, call: Call<V>) -> Receipt {
+    pub async fn done<V: TransactionType>(&self, call: Call<V>) -> Success {
         self.send(call).await.done().expect("done")
     }
 
@@ -163,6 +163,6 @@ pub fn set(clock: &Clock, ms: u64) {
 }
 
 /// Sends a call, and returns its outcome.
-pub async fn sent<V: Verb>(call: Call<V>) -> Outcome {
+pub async fn sent<V: TransactionType>(call: Call<V>) -> Outcome {
     call.send().await.expect("a well-formed call")
 }

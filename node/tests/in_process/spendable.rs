@@ -140,13 +140,13 @@ impl Country<'_> {
         let hers = cluster.acting_as(Caller::person(&donor));
         let agency = cluster.acting_as(Caller::agency(area));
         let import = agency.import_relation(&donor, patient, Kinship::Parent, "2025-03-01");
-        let receipt = match fate {
+        let success = match fate {
             Proposed => cluster.done(hers.propose_relation(&donor, patient, Kinship::Parent)).await,
             Direct => cluster.done(import.direct(None, None)).await,
             Limited => cluster.done(import.direct(Some(amount), None)).await,
             _ => cluster.done(import).await,
         };
-        let relation = receipt.relation().expect("a relation").to_owned();
+        let relation = success.relation().expect("a relation").to_owned();
         match fate {
             Direct | Limited | Unset | Proposed => {}
             Expired => {
@@ -233,7 +233,7 @@ async fn forecast(
 ) -> Result<pb::Settled, Reason> {
     let call = cluster.acting_as(Caller::institution(hospital)).settle(patient, hospital, amount);
     match call.with_request_id(cluster.id()).forecast().await.expect("a forecast").value {
-        Outcome::Done(receipt) => Ok(receipt.settled().expect("a payment").clone()),
+        Outcome::Done(success) => Ok(success.settled().expect("a payment").clone()),
         Outcome::Refused(refused) => Err(refused.reason),
         other => panic!("{other:?}"),
     }
@@ -281,9 +281,9 @@ async fn compare(cluster: &SingleNode, family: &Family) {
 async fn pay(cluster: &SingleNode, family: &Family) -> bool {
     let Family { patient, home: Home { hospital, .. }, is_frozen, relatives } = family;
     let call = cluster.acting_as(Caller::institution(*hospital)).settle(patient, *hospital, yuan(LARGE));
-    let Outcome::Done(receipt) = cluster.send(call).await else { return false };
+    let Outcome::Done(success) = cluster.send(call).await else { return false };
     let read = async || {
-        let payment = cluster.client.payment(&receipt.settled().expect("a payment").payment).await;
+        let payment = cluster.client.payment(&success.settled().expect("a payment").payment).await;
         payment.expect("it is there").value.obstacles
     };
     let own = if *is_frozen { rule(Reason::AccountFrozen) } else { plain(ObstacleKind::NoOwnMoney) };
@@ -303,7 +303,7 @@ async fn pay(cluster: &SingleNode, family: &Family) -> bool {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_page_has_what_a_forecast_would_pay_and_all_cash_has_its_reasons() {
+async fn the_page_has_what_a_dry_run_would_pay_and_all_cash_has_its_reasons() {
     let seed = std::env::var("GONGJI_TEST_SEED").map_or(SEED, |seed| seed.parse().expect("a number"));
     println!("replay: GONGJI_TEST_SEED={seed} cargo test --workspace --test in_process spendable::");
     let dir = tempfile::tempdir().expect("a folder");

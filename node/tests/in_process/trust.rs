@@ -111,7 +111,7 @@ async fn a_node_speaks_as_itself_only() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_trail_tells_who_administered_the_node() {
+async fn the_audit_log_tells_who_administered_the_node() {
     let nation = Nation::new();
     let node = nation.formed().await;
     let request = pb::RemoveRequest { node: 11_000_001 };
@@ -121,7 +121,7 @@ async fn the_trail_tells_who_administered_the_node() {
         removed.expect_err("there is no such node");
     }
     node.shutdown().await;
-    let (lines, broken) = node::health::admin_log::read(&nation.path("data")).expect("a trail");
+    let (lines, broken) = node::health::audit_log::read(&nation.path("data")).expect("a trail");
     assert_eq!(broken, None);
     let lines: Vec<serde_json::Value> =
         lines.iter().map(|line| serde_json::from_str(line).expect("an object")).collect();

@@ -27,7 +27,7 @@ async fn a_watch_tells_what_was_asked_when_it_is_wanted() {
     let submitted = call.transaction();
     assert!(matches!(sent(call.clone()).await, Outcome::Done(_)));
     // The same request again is no decision; the same transaction under another id is a refusal.
-    assert!(matches!(sent(call).await, Outcome::Done(receipt) if receipt.repeated));
+    assert!(matches!(sent(call).await, Outcome::Done(success) if success.repeated));
     let refused = sent(cluster.national().register_area("320500")).await;
     assert!(matches!(&refused, Outcome::Refused(refused) if refused.reason == Reason::AreaExists));
 

@@ -3,11 +3,11 @@
 //! A verb is converted by the names of its fields. Only verbs whose messages have another form are
 //! written out. The tests check that random verbs survive a round trip.
 
-mod verbs;
+mod transaction_types;
 
 #[cfg(test)]
-pub use verbs::random_calls;
-pub use verbs::{call_from_proto, call_to_proto};
+pub use transaction_types::random_calls;
+pub use transaction_types::{call_from_proto, call_to_proto};
 
 use super::convert::{Read, Write, conversions, list, optional_conversions};
 use super::enums::read_insurance_status;
@@ -30,7 +30,7 @@ pub const MAX_CALENDAR_DAYS: usize = 366;
 /// The most fingerprints that a request may name. The rule takes fewer.
 const MAX_FINGERPRINTS: usize = 16;
 
-// `verbs` converts the verbs whose messages have the same fields. These are the other ones.
+// `transaction_types` converts the verbs whose messages have the same fields. These are the other ones.
 conversions! {
     SetCalendar { year by year, holidays, workdays }
     SetInsuranceStatus { person, status by settable_status }
@@ -99,12 +99,12 @@ impl Read<pb::EnrolAndPropose> for ProposeRelation {
 }
 
 /// Writes a proposal. One that names an insurance has a message of its own.
-fn write_proposal(verb: &ProposeRelation) -> PbCall {
-    let donor = verb.donor.write();
-    let beneficiary = verb.beneficiary.write();
-    let kinship = verb.kinship.write();
-    let direct = verb.direct.write();
-    if verb.donor_enrolment.is_none() && verb.beneficiary_enrolment.is_none() {
+fn write_proposal(payload: &ProposeRelation) -> PbCall {
+    let donor = payload.donor.write();
+    let beneficiary = payload.beneficiary.write();
+    let kinship = payload.kinship.write();
+    let direct = payload.direct.write();
+    if payload.donor_enrolment.is_none() && payload.beneficiary_enrolment.is_none() {
         return PbCall::ProposeRelation(pb::ProposeRelation { donor, beneficiary, kinship, direct });
     }
     PbCall::EnrolAndPropose(pb::EnrolAndPropose {
@@ -112,8 +112,8 @@ fn write_proposal(verb: &ProposeRelation) -> PbCall {
         beneficiary,
         kinship,
         direct,
-        donor_enrolment: verb.donor_enrolment.write(),
-        beneficiary_enrolment: verb.beneficiary_enrolment.write(),
+        donor_enrolment: payload.donor_enrolment.write(),
+        beneficiary_enrolment: payload.beneficiary_enrolment.write(),
     })
 }
 

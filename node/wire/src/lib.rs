@@ -51,7 +51,7 @@ mod movements;
 mod policy;
 mod records;
 mod text;
-pub mod verbs;
+pub mod transaction_types;
 
 #[cfg(test)]
 mod tests;

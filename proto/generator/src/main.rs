@@ -6,7 +6,7 @@
 mod messages;
 mod queries;
 mod tables;
-mod verbs;
+mod transaction_types;
 
 use prost_reflect::{DescriptorPool, MessageDescriptor};
 use std::error::Error;
@@ -45,14 +45,14 @@ fn the_generated_files_follow_from_the_api() -> Result<(), Box<dyn Error>> {
     }
 
     let modules = [
-        ("client/rust/src/call/verbs.rs", verbs::sdk(&api)),
+        ("client/rust/src/call/transaction_types.rs", transaction_types::sdk(&api)),
         ("client/rust/src/query/records.rs", queries::sdk_records(&api)),
         ("client/rust/src/query/pages/lists.rs", queries::sdk_lists(&api)),
         ("node/cli/src/cli/query/records.rs", queries::commands(&api)),
         ("node/src/service/query/methods.rs", queries::service(&api)),
-        ("node/wire/src/calls/verbs.rs", verbs::calls(&api)),
-        ("node/wire/src/events/kinds.rs", verbs::events(&api)),
-        ("node/wire/src/invoice/books.rs", verbs::books(&api)),
+        ("node/wire/src/calls/transaction_types.rs", transaction_types::calls(&api)),
+        ("node/wire/src/events/kinds.rs", transaction_types::events(&api)),
+        ("node/wire/src/invoice/books.rs", transaction_types::books(&api)),
     ];
     for (name, code) in modules {
         let code = format!("{HEADER}{code}");

@@ -18,29 +18,43 @@ pub fn fill(transaction: &mut pb::Transaction) {
         deadline.nanos -= deadline.nanos % NANOS_PER_MILLISECOND;
     }
     match &mut transaction.call {
-        Some(Call::Settle(verb)) => {
-            verb.use_own_account.get_or_insert(true);
-            fill_spend(&verb.institution, &verb.beneficiary, &mut verb.credential, &mut verb.med_type);
+        Some(Call::Settle(payload)) => {
+            payload.use_own_account.get_or_insert(true);
+            fill_spend(
+                &payload.institution,
+                &payload.beneficiary,
+                &mut payload.credential,
+                &mut payload.med_type,
+            );
         }
-        Some(Call::AuthoriseSpend(verb)) => {
-            verb.use_own_account.get_or_insert(true);
-            fill_spend(&verb.institution, &verb.beneficiary, &mut verb.credential, &mut verb.med_type);
+        Some(Call::AuthoriseSpend(payload)) => {
+            payload.use_own_account.get_or_insert(true);
+            fill_spend(
+                &payload.institution,
+                &payload.beneficiary,
+                &mut payload.credential,
+                &mut payload.med_type,
+            );
         }
-        Some(Call::PayPremium(verb)) => {
-            verb.use_own_account.get_or_insert(true);
+        Some(Call::PayPremium(payload)) => {
+            payload.use_own_account.get_or_insert(true);
         }
-        Some(Call::BookCredit(verb)) if verb.kind == 0 => verb.set_kind(pb::CreditKind::Contribution),
+        Some(Call::BookCredit(payload)) if payload.kind == 0 => {
+            payload.set_kind(pb::CreditKind::Contribution)
+        }
         // The default stays out, so that the bytes are those of every rule level.
-        Some(Call::ReportExport(verb)) if verb.table() == pb::ExportTable::Persons => {
-            verb.set_table(pb::ExportTable::Unspecified);
+        Some(Call::ReportExport(payload)) if payload.table() == pb::ExportTable::Persons => {
+            payload.set_table(pb::ExportTable::Unspecified);
         }
-        Some(Call::SetDirectLimits(verb)) => {
-            verb.limits.get_or_insert_default();
+        Some(Call::SetDirectLimits(payload)) => {
+            payload.limits.get_or_insert_default();
         }
-        Some(Call::SetPolicy(pb::SetPolicy { policy: Some(verb), .. })) => fill_amount(&mut verb.raise_max),
-        Some(Call::SetAreaTerms(pb::SetAreaTerms { terms: Some(verb), .. })) => {
-            fill_amount(&mut verb.floor);
-            for pays in [&mut verb.pays_here, &mut verb.pays_elsewhere, &mut verb.pays_premiums] {
+        Some(Call::SetPolicy(pb::SetPolicy { policy: Some(payload), .. })) => {
+            fill_amount(&mut payload.raise_max)
+        }
+        Some(Call::SetAreaTerms(pb::SetAreaTerms { terms: Some(payload), .. })) => {
+            fill_amount(&mut payload.floor);
+            for pays in [&mut payload.pays_here, &mut payload.pays_elsewhere, &mut payload.pays_premiums] {
                 pays.get_or_insert(true);
             }
         }

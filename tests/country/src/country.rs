@@ -78,34 +78,40 @@ impl Country {
     }
 
     /// Sends a transaction that only these reasons may prevent. Whatever a desk offers, the role's clerks do there.
-    pub async fn ask(&mut self, role: &Role, verb: &str, fields: Value, refusals: Refusals) -> Option<Done> {
-        let result = if let Some(team) = Team::of(role, verb) {
-            self.ask_at_desk(team, verb, &[fields]).await.map(|mut results| results.remove(0))
+    pub async fn ask(
+        &mut self,
+        role: &Role,
+        transaction_type: &str,
+        fields: Value,
+        refusals: Refusals,
+    ) -> Option<Done> {
+        let result = if let Some(team) = Team::of(role, transaction_type) {
+            self.ask_at_desk(team, transaction_type, &[fields]).await.map(|mut results| results.remove(0))
         } else {
-            let result = self.ledger.submit(role, verb, &fields).await;
+            let result = self.ledger.submit(role, transaction_type, &fields).await;
             let outcome = result.as_ref().map_or_else(String::as_str, |_| "done");
-            self.tell(format!("{role}: {verb} {fields}: {outcome}"));
+            self.tell(format!("{role}: {transaction_type} {fields}: {outcome}"));
             result
         };
         let refusal = result.as_ref().err().map(String::as_str);
         self.ensure(
             refusals.explain(refusal),
-            &format!("{verb} has the refusal {refusal:?}, instead of {refusals:?}"),
+            &format!("{transaction_type} has the refusal {refusal:?}, instead of {refusals:?}"),
         );
         result.ok()
     }
 
     /// Sends a transaction that nothing may prevent, such as the correction of a mistake.
-    pub async fn demand(&mut self, role: &Role, verb: &str, fields: Value) -> Done {
-        self.ask(role, verb, fields, Refusals::default()).await.expect("no refusal is explained")
+    pub async fn demand(&mut self, role: &Role, transaction_type: &str, fields: Value) -> Done {
+        self.ask(role, transaction_type, fields, Refusals::default()).await.expect("no refusal is explained")
     }
 
     /// Sends transactions about the clearing of a month as one item. Nothing may prevent them.
-    pub async fn demand_together(&mut self, role: &Role, verb: &str, fields: &[Value]) {
-        let team = Team::of(role, verb).expect("the desk offers the verb");
+    pub async fn demand_together(&mut self, role: &Role, transaction_type: &str, fields: &[Value]) {
+        let team = Team::of(role, transaction_type).expect("the desk offers the verb");
         if !fields.is_empty() {
-            let results = self.ask_at_desk(team, verb, fields).await;
-            self.ensure(results.is_ok(), &format!("{verb} must not be refused"));
+            let results = self.ask_at_desk(team, transaction_type, fields).await;
+            self.ensure(results.is_ok(), &format!("{transaction_type} must not be refused"));
         }
     }
 
@@ -116,12 +122,17 @@ impl Country {
     }
 
     /// Lets a team send an item, while its desk is killed now and then. The error is the first refusal.
-    async fn ask_at_desk(&mut self, team: Team, verb: &str, fields: &[Value]) -> Result<Vec<Done>, String> {
+    async fn ask_at_desk(
+        &mut self,
+        team: Team,
+        transaction_type: &str,
+        fields: &[Value],
+    ) -> Result<Vec<Done>, String> {
         self.read_cards(team.maker, fields).await;
         let kill_at = self.chance(DESK_KILL_PROBABILITY).then(|| self.rng.random());
         let desk = self.desk(team.maker);
         desk.broken_requests.set(0);
-        let ending = Work { team, verb, fields, kill_at }.carry_out(desk).await;
+        let ending = Work { team, transaction_type, fields, kill_at }.carry_out(desk).await;
         let was_cut_off = desk.broken_requests.get() > 0;
 
         let results = match ending {
@@ -136,7 +147,11 @@ impl Country {
             }
         };
         let outcome = results.as_ref().map_or_else(String::as_str, |_| "done");
-        self.tell(format!("{} at the desk: {verb} {}: {outcome}", team.maker.name(), Value::from(fields)));
+        self.tell(format!(
+            "{} at the desk: {transaction_type} {}: {outcome}",
+            team.maker.name(),
+            Value::from(fields)
+        ));
         results
     }
 

@@ -15,7 +15,7 @@ use ledger::{Stamp, Transaction};
 use node::propose::ProposeError;
 use node::raft::NodeId;
 use node::read::Freshness;
-use node::state::batch::{Answers, SealedTransactions};
+use node::state::batch::{Answers, SignedTransactions};
 use parking_lot::Mutex;
 use rand::RngExt;
 use rand::rngs::SmallRng;
@@ -105,7 +105,7 @@ impl SimClients {
         drop(node);
         // A request that is repeated at another node has another sender, which must change nothing.
         let name = ledger::Reference::new(&format!("client/{id}")).expect("a short name");
-        let message = SealedTransactions::from(transactions).sent_by(ledger::Sender::named(name));
+        let message = SignedTransactions::from(transactions).sent_by(ledger::Sender::named(name));
         let decided = machine.run(async move { proposer.submit(message).await }).await;
         self.delay().await;
         decided.unwrap_or(Err(ProposeError::Unknown))

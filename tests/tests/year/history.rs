@@ -1,7 +1,7 @@
 //! A random history in which twelve months are closed.
 
 use crate::model::Model;
-use crate::random::{Rng, Sender, Verb};
+use crate::random::{Rng, Sender, TransactionType};
 use ledger::rules::SetPolicy;
 use ledger::stamp::{DAY_MS, Month};
 use ledger::{Answer, Call, Caller, Policy, Position, Province, Stamp, Transaction};
@@ -18,15 +18,17 @@ const POLICIES: [(usize, Policy); 3] =
 
 /// The frequencies of the verbs. Money and payments are more frequent than in the tests of the
 /// ledger. Deaths are rare, and the policy only changes with the rules. Otherwise, the last months would have few payments.
-fn verbs() -> Vec<(Verb, u16)> {
-    let frequency = |(verb, default): &(Verb, u16)| match verb {
-        Verb::RegisterDeath | Verb::TerminateInsurance | Verb::SetPolicy => (*verb, 0),
-        Verb::SetInsuranceStatus => (*verb, 8),
-        Verb::CreditAccount | Verb::SetQuota => (*verb, 2 * default),
-        Verb::Settle => (*verb, 6 * default),
-        _ => (*verb, *default),
+fn transaction_types() -> Vec<(TransactionType, u16)> {
+    let frequency = |(transaction_type, default): &(TransactionType, u16)| match transaction_type {
+        TransactionType::RegisterDeath | TransactionType::TerminateInsurance | TransactionType::SetPolicy => {
+            (*transaction_type, 0)
+        }
+        TransactionType::SetInsuranceStatus => (*transaction_type, 8),
+        TransactionType::CreditAccount | TransactionType::SetQuota => (*transaction_type, 2 * default),
+        TransactionType::Settle => (*transaction_type, 6 * default),
+        _ => (*transaction_type, *default),
     };
-    Verb::ALL.iter().map(frequency).collect()
+    TransactionType::ALL.iter().map(frequency).collect()
 }
 
 /// An entry of the log.
@@ -49,7 +51,7 @@ impl History {
     /// Creates a history of roughly this many transactions. `first` is the log index of its first
     /// entry.
     pub fn new(seed: u64, transactions: u64, first: u64) -> History {
-        let mut rng = Rng::with_verbs(seed, verbs());
+        let mut rng = Rng::with_types(seed, transaction_types());
         let mut sender = Sender::new();
         let mut model = Model::new();
         let mut entries = Vec::new();

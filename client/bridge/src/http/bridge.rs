@@ -49,7 +49,7 @@ impl Parties for Bridge {
 
     async fn request(&self, request: LedgerRequest) -> bool {
         let Some(status) = self.monitor.state.lock().ledger_status.clone() else { return false };
-        if matches!(request, LedgerRequest::Debit { .. }) && !status.is_outside() {
+        if matches!(request, LedgerRequest::Debit { .. }) && !status.is_externally_held() {
             return false;
         }
         let result = request::execute(&request, &self.ledger, &self.submitter, debit_deadline(&status)).await;

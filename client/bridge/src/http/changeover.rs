@@ -87,7 +87,7 @@ pub async fn leave(bridge: &Bridge) -> Result<String> {
             .next(message!("set book.leaving = true for every bridge, and restart them")));
     }
     bridge.book.probe().await?;
-    if !bridge.ledger.status().await?.is_outside() {
+    if !bridge.ledger.status().await?.is_externally_held() {
         return Err(ledger_keeps_accounts(&bridge.ledger.province));
     }
     let store = &mut Store::temporary()?;

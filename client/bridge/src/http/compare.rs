@@ -227,7 +227,7 @@ pub async fn compare(bridge: &Bridge, print: impl Fn(String)) -> Result<String> 
             ),
         ),
     };
-    if differing > 0 && !store.state.is_outside {
+    if differing > 0 && !store.state.is_externally_held {
         let error = ledger_keeps_accounts(&bridge.ledger.province);
         return Err(error.context(message!(
             "{differing} of {accounts} accounts differ",

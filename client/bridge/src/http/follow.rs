@@ -171,7 +171,7 @@ impl Bridge {
             self.monitor.record_recovery("keeping");
 
             if let Some(next_index) = state.next_index
-                && state.is_outside == status.is_outside()
+                && state.is_externally_held == status.is_externally_held()
                 && [0, millis(status.since())].contains(&state.changeover_ms)
             {
                 state.changeover_ms = millis(status.since());

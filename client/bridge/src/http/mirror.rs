@@ -31,11 +31,11 @@ pub fn check_ledger(ledger: &Ledger, status: &LedgerStatus, state: &State) -> Re
 
 /// True if the ledger has kept the accounts since the last list, and may have done more than to pay and refund.
 async fn needs_take_over(ledger: &Ledger, status: &LedgerStatus, state: &State) -> Result<bool> {
-    if state.ledger.is_empty() || !status.is_outside() {
+    if state.ledger.is_empty() || !status.is_externally_held() {
         return Ok(false);
     }
     if state.changeover_ms == 0 || state.changeover_ms == millis(status.since()) {
-        return Ok(!state.is_outside);
+        return Ok(!state.is_externally_held);
     }
     Ok(!have_come_back(ledger, status, state.changeover_ms).await?
         || may_have_credited(ledger, status, state.unread_index).await?)
@@ -50,8 +50,10 @@ pub async fn list(ledger: &Ledger, store: &mut Store, wanted: Option<AccountKeep
     check_ledger(ledger, &status, &store.state)?;
     let needs_take_over = needs_take_over(ledger, &status, &store.state).await?;
     let mut accounts = ledger.client.book_accounts(&ledger.province).await.map_err(ledger_error)?;
-    let is_outside = wanted.map(|keeping| keeping == AccountKeeping::Outside);
-    if is_outside.is_some_and(|wanted| status.is_outside() != wanted || accounts.is_outside() != wanted) {
+    let is_externally_held = wanted.map(|keeping| keeping == AccountKeeping::Outside);
+    if is_externally_held
+        .is_some_and(|wanted| status.is_externally_held() != wanted || accounts.is_outside() != wanted)
+    {
         return Ok(false);
     }
 
@@ -96,7 +98,7 @@ pub async fn list(ledger: &Ledger, store: &mut Store, wanted: Option<AccountKeep
     state.changeover_ms = millis(status.since());
     state.ledger = status.ledger;
     state.cluster = status.cluster;
-    state.is_outside = accounts.is_outside();
+    state.is_externally_held = accounts.is_outside();
     state.next_index = Some(index + 1);
     state.unread_index = index + 1;
     state.last_entry.clear();
@@ -218,7 +220,7 @@ fn apply_event(tables: &mut Tables<'_>, event: &FeedEvent) -> Result<bool> {
     let position = Position::of(event).ok_or_else(|| unreadable(message!("the id of an event")))?;
     let time_ms = millis(time_of(event.at));
     let province = tables.state.province.clone();
-    let is_outside = tables.state.is_outside;
+    let is_externally_held = tables.state.is_externally_held;
     let kind = event.event.as_ref().and_then(|event| event.kind.as_ref());
 
     let party = |person: &str| event.parties.iter().find(|party| party.person == person);
@@ -227,7 +229,7 @@ fn apply_event(tables: &mut Tables<'_>, event: &FeedEvent) -> Result<bool> {
     let mut funded = None;
     match kind {
         Some(Kind::ApplicationMade(made)) if made.area.starts_with(&province) => {
-            if !is_outside {
+            if !is_externally_held {
                 return Ok(false);
             }
             let application = Application {
@@ -284,7 +286,9 @@ fn apply_event(tables: &mut Tables<'_>, event: &FeedEvent) -> Result<bool> {
         // The accounts may have another keeper at the earlier time.
         Some(Kind::TimeSetBack(_)) => return Ok(false),
         // One of the bridge's debits was on its way when the accounts went inside.
-        Some(Kind::AccountDebited(debit)) if !is_outside && debit.reference.starts_with(DEBIT_PREFIX) => {
+        Some(Kind::AccountDebited(debit))
+            if !is_externally_held && debit.reference.starts_with(DEBIT_PREFIX) =>
+        {
             return Ok(false);
         }
         _ => {}
@@ -294,10 +298,10 @@ fn apply_event(tables: &mut Tables<'_>, event: &FeedEvent) -> Result<bool> {
     for (line, posting) in
         (0..).zip(&event.postings).filter(|(_, posting)| posting.area.starts_with(&province))
     {
-        if posting.outside != is_outside {
+        if posting.outside != is_externally_held {
             return Ok(false);
         }
-        if !is_outside {
+        if !is_externally_held {
             continue;
         }
         let amount = fen(&posting.amount)?;

@@ -158,7 +158,7 @@ pub struct State {
     pub ledger: String,
     /// The cluster that has sent the last list.
     pub cluster: String,
-    pub is_outside: bool,
+    pub is_externally_held: bool,
     pub take_over: TakeOver,
     /// The accounts are as they were before this index. None while they must be listed.
     pub next_index: Option<u64>,

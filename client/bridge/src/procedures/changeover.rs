@@ -211,7 +211,7 @@ pub async fn leave(bridge: &Bridge) -> Result<String> {
     let mut cursor = Cursor::lock(&mut database, &ledger.province).await?;
     let status = with_keep_alive(&mut database, ledger.status()).await?;
     cursor.check_ledger(&status)?;
-    if !status.is_outside() || cursor.phase == Phase::Inside {
+    if !status.is_externally_held() || cursor.phase == Phase::Inside {
         return Err(ledger_keeps_accounts(&ledger.province));
     }
     cursor.phase = Phase::Leaving;

@@ -144,7 +144,7 @@ impl Follower<'_> {
             self.outbox = Outbox::new(ledger, monitor);
             self.cluster.clone_from(&status.cluster);
         }
-        if status.is_outside() && outside_since(&status) != cursor.outside_since {
+        if status.is_externally_held() && outside_since(&status) != cursor.outside_since {
             cursor = Cursor::lock(&mut database, &ledger.province).await?;
             cursor.check_ledger(&status)?;
             if comeback::follow(ledger, &mut database, &mut cursor, &status).await? == Comeback::NeedsOperator

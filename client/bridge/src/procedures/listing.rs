@@ -35,14 +35,14 @@ pub enum Purpose {
 pub async fn open(ledger: &Ledger, status: &LedgerStatus) -> Result<BookAccounts> {
     let begin = async || ledger.client.book_accounts(&ledger.province).await.map_err(ledger_error);
     let mut list = begin().await?;
-    if list.is_outside() != status.is_outside() {
+    if list.is_outside() != status.is_externally_held() {
         advance_ledger_time(ledger).await?;
         list = begin().await?;
     }
     let is_same_cluster = ledger.identify().await?.cluster == status.cluster;
     if !is_same_cluster
         || list.index().cast_signed() < status.index
-        || list.is_outside() != status.is_outside()
+        || list.is_outside() != status.is_externally_held()
     {
         return Err(BridgeError::new(
             Exit::Unreachable,

@@ -119,12 +119,12 @@ impl Outbox {
     /// Sends requests, unless they were sent already. Those beyond the limit are read from the tables later.
     fn send(&mut self, requests: Vec<LedgerRequest>, status: &LedgerStatus) {
         let debit_until = debit_deadline(status);
-        let may_debit = status.is_outside() && status.now() < debit_until;
+        let may_debit = status.is_externally_held() && status.now() < debit_until;
         for request in requests {
             // Debits may use only half of the capacity, so that applications never wait for them.
             let has_capacity = match request {
                 LedgerRequest::Debit { .. } => may_debit && self.in_flight.len() < MAX_PENDING_REQUESTS,
-                LedgerRequest::Coverage { .. } if !status.is_outside() => false,
+                LedgerRequest::Coverage { .. } if !status.is_externally_held() => false,
                 _ => self.in_flight.len() < 2 * MAX_PENDING_REQUESTS,
             };
             if has_capacity && !self.answered.contains(&request) && self.in_flight.insert(request.clone()) {

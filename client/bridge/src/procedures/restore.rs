@@ -69,7 +69,7 @@ impl Gap {
 /// True if the differences between the tables and the ledger are what the book lacks. They are not in another ledger,
 /// after another changeover, or while the payments from before the take-over are not booked.
 pub fn can_correct(cursor: &Cursor, status: &LedgerStatus) -> bool {
-    let has_our_changeover = if status.is_outside() {
+    let has_our_changeover = if status.is_externally_held() {
         outside_since(status) == cursor.outside_since
     } else {
         outside_since(status) > cursor.outside_since
@@ -131,7 +131,7 @@ async fn correct(
     cursor.corrected_index = index;
     cursor.next_index = gap.feed_from.unwrap_or(index + 1);
     cursor.phase = match cursor.phase {
-        _ if !status.is_outside() => Phase::Inside,
+        _ if !status.is_externally_held() => Phase::Inside,
         Phase::Leaving => Phase::Leaving,
         _ => Phase::Following,
     };

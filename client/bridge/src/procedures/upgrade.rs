@@ -52,7 +52,7 @@ pub async fn fill_new_columns(settings: &Settings, database: &mut Connection) ->
         let is_handed_back = matches!(cursor.phase, Phase::Inside | Phase::HandedBack);
         if cursor.has_ledger_of(&status) {
             cursor.ledger.clone_from(&status.ledger);
-            if status.is_outside() && !is_handed_back {
+            if status.is_externally_held() && !is_handed_back {
                 cursor.outside_since = outside_since(&status);
                 take_from_ledger(&ledger, database, &cursor, &status).await?;
             }

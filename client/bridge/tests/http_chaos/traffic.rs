@@ -148,11 +148,11 @@ impl Household {
         _ = self.everybody.ask(workload::set_quota(donor, relation, fen, Some(expiry))).await;
     }
 
-    async fn at_hospital(&self, call: Call) -> Option<client::Receipt> {
+    async fn at_hospital(&self, call: Call) -> Option<client::Success> {
         self.everybody.ask((Caller::institution(workload::hospital(self.family.area)), call)).await.ok()
     }
 
-    async fn pay(&self, fen: u64) -> Option<client::Receipt> {
+    async fn pay(&self, fen: u64) -> Option<client::Success> {
         let payment =
             prepare(workload::settle(&self.family.beneficiary, &workload::hospital(self.family.area), fen));
         self.shared.payments.lock().push(payment.clone());

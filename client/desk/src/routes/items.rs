@@ -63,7 +63,7 @@ pub async fn forecast(
     Path(id): Path<String>,
 ) -> Result<Response> {
     let item = desk.workflow.find(parse_id(&id)?, &viewer).await?;
-    Ok(json_response(&desk.workflow.forecast_again(item, &viewer).await?.to_json(&viewer)))
+    Ok(json_response(&desk.workflow.dry_run_again(item, &viewer).await?.to_json(&viewer)))
 }
 
 pub async fn act(

@@ -286,7 +286,7 @@ impl Front {
         if !is_readable && (moves_money || money.is_some() || SUMS_TRANSACTIONS.contains(&infno)) {
             let mut answer = self.forward_unexamined(&exchange).await?;
             if request.has_quoted_input
-                && matches!(money, Some(MoneyTransaction::Forecast | MoneyTransaction::Settle))
+                && matches!(money, Some(MoneyTransaction::DryRun | MoneyTransaction::Settle))
             {
                 pay::warn_unaided(&mut answer, &GatewayError::refused("input 应为对象，不能是字符串"));
             }

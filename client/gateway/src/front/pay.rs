@@ -24,9 +24,9 @@ impl Front {
     pub(super) async fn pay(&self, exchange: &Exchange<'_>, answer: &mut Answer) -> Result<(), GatewayError> {
         let request = exchange.request;
         let ledger = &exchange.ledger;
-        let is_forecast = MoneyTransaction::of(&request.infno) == Some(MoneyTransaction::Forecast);
+        let is_dry_run = MoneyTransaction::of(&request.infno) == Some(MoneyTransaction::DryRun);
         let report_incident = |kind, message, cause: Option<&GatewayError>| {
-            if !is_forecast {
+            if !is_dry_run {
                 report(kind, request, message, cause);
             }
         };
@@ -37,11 +37,11 @@ impl Front {
         let psn_no = info.text("psn_no").or_else(|| exchange.data.text("psn_no"));
         let has_foreign_key = self.key_check.is_foreign();
         let patient = self.persons.identify(&info, psn_no).filter(|_| !has_foreign_key);
-        let bill = if is_forecast { None } else { info.text("setl_id").map(|setl_id| ids::bill(&setl_id)) };
+        let bill = if is_dry_run { None } else { info.text("setl_id").map(|setl_id| ids::bill(&setl_id)) };
 
         // A cancellation finds the settlement in the cache by its bill, and a reversal by its message.
         let mut cache_keys = Vec::new();
-        if !is_forecast {
+        if !is_dry_run {
             cache_keys.extend(bill.as_deref().map(|bill| settlement_key(ledger, bill)));
             cache_keys.push(ledger.hash(&request.infno, &request.msgid));
         }
@@ -80,7 +80,7 @@ impl Front {
         if let Some(patient) = patient.as_ref().filter(|patient| is_new && !patient.is_odd)
             && let Some(check) = self.check_donors(ledger, patient).await
             && !check.may_have_aid
-            && (is_forecast || self.is_unpaid(check, request, &share).await)
+            && (is_dry_run || self.is_unpaid(check, request, &share).await)
         {
             if check.is_stale {
                 let message = "no current node can be reached, so a share stays cash although the patient may have a new donor";
@@ -141,7 +141,7 @@ impl Front {
                 };
                 report_incident(Incident::AidLost, message, Some(&error));
                 warn_unaided(answer, &error);
-                if error == GatewayError::NotSent && !is_forecast {
+                if error == GatewayError::NotSent && !is_dry_run {
                     reverse_in_background(ledger.clone().with_read_timeout(LEDGER_TIMEOUT), id, request);
                 }
             }
@@ -215,7 +215,7 @@ async fn aid_of_patient(
     for person in &patient.ids {
         share.person = person.to_string();
         paid = match MoneyTransaction::of(&request.infno) {
-            Some(MoneyTransaction::Forecast) => ledger.forecast(id, share).await,
+            Some(MoneyTransaction::DryRun) => ledger.forecast(id, share).await,
             _ => pay_share(ledger, request, id, share).await,
         };
         if !paid.as_ref().is_err_and(|error| error.is(Reason::PersonUnknown)) {

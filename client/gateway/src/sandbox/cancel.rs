@@ -30,7 +30,7 @@ pub(super) async fn cancel(context: &Context<'_>) -> Result<Output, GatewayError
         return Err(GatewayError::refused("mdtrt_id 与该结算信息的就诊不符"));
     }
     let request = context.ledger.request(&context.request.infno, &context.request.msgid);
-    let receipt = context.ledger.refund(request, &payment.payment).await.map_err(|error| {
+    let success = context.ledger.refund(request, &payment.payment).await.map_err(|error| {
         let is_refunded = error.is(Reason::RefundExceedsPayment);
         if is_refunded {
             GatewayError::refused("该结算已撤销或已冲正，不能再次撤销")
@@ -38,7 +38,7 @@ pub(super) async fn cancel(context: &Context<'_>) -> Result<Output, GatewayError
             error
         }
     })?;
-    let refund = receipt.refunded().ok_or(GatewayError::Unknown)?;
+    let refund = success.refunded().ok_or(GatewayError::Unknown)?;
     let mut info = settlement(context, &data, patient.as_ref(), &payment, &refund.refund, -1);
     // The documents of 2208, 2305 and 2103 have different names for the same amounts.
     for (name, other) in

@@ -129,7 +129,7 @@ impl Sandbox {
                 Err(error) => Err(error),
             },
             infno => match MoneyTransaction::of(infno) {
-                Some(MoneyTransaction::Forecast) => settle::forecast(&context).await,
+                Some(MoneyTransaction::DryRun) => settle::forecast(&context).await,
                 Some(MoneyTransaction::Settle) => settle::settle(&context, &mut fault).await,
                 Some(MoneyTransaction::Cancel) => cancel::cancel(&context).await,
                 None => return Reply::UnknownInfno,

@@ -3,7 +3,7 @@
 
 use super::{AREA, Fault};
 use crate::clock;
-use crate::error::{GatewayError, into_receipt};
+use crate::error::{GatewayError, into_success};
 use crate::fields::Fields;
 use crate::payment::fen;
 use client::v1::{ApplicationState, Relation};
@@ -164,13 +164,13 @@ async fn enrol_with_relative(
         Some(relation) => relation.relation,
         None => {
             let proposed =
-                into_receipt(as_donor.propose_relation(&donor, person, Kinship::Parent).send().await)?;
+                into_success(as_donor.propose_relation(&donor, person, Kinship::Parent).send().await)?;
             proposed.relation().unwrap_or_default().to_owned()
         }
     };
     ignore_refusal(as_patient.accept_relation(&relation).send().await)?;
-    let receipt = into_receipt(as_donor.set_quota(relation, amount(QUOTA_FEN)).send().await)?;
-    match receipt.application() {
+    let success = into_success(as_donor.set_quota(relation, amount(QUOTA_FEN)).send().await)?;
+    match success.application() {
         Some(application) => wait_for_funding(client, application).await,
         None => Ok(()),
     }
@@ -203,7 +203,7 @@ async fn credit(client: &Client, agency: &Client, person: &str, fen: u64) -> Res
         && client.payments(person, Side::Beneficiary).next().await?.is_none_or(|page| page.value.is_empty())
     {
         let month = &clock::date(clock::now())[..7];
-        into_receipt(agency.credit_account(person, amount(fen), month).send().await)?;
+        into_success(agency.credit_account(person, amount(fen), month).send().await)?;
     }
     Ok(())
 }
@@ -215,7 +215,7 @@ fn ignore_refusal(result: Result<Outcome, Error>) -> Result<(), GatewayError> {
             "测试环境的网关证书须同时具有 platform、province/32 和 province/41 三种身份",
         ));
     }
-    match into_receipt(result) {
+    match into_success(result) {
         Ok(_) | Err(GatewayError::Refused { .. }) => Ok(()),
         Err(error) => Err(error),
     }

@@ -185,8 +185,8 @@ impl LookUp<'_> {
                     return Ok(changes.map(|changes| Plan::Changes { line: *line, changes }).into());
                 }
                 match self.update.agency.forecast(enrolment.call(self.id())).await? {
-                    Outcome::Done(receipt) => {
-                        let mut events = receipt.events.iter();
+                    Outcome::Done(success) => {
+                        let mut events = success.events.iter();
                         ends_relations |=
                             events.any(|event| matches!(event.kind, Some(Kind::RelationReleased(_))));
                     }

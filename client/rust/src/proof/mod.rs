@@ -28,14 +28,14 @@
 mod continuation;
 mod head;
 mod policy;
-mod seal;
+mod sender_signature;
 pub mod tree;
 
 pub use continuation::Continuation;
 pub use head::{HeadSignature, SignedHead, TreeHead, Unreadable, WitnessKey, WitnessSecret, origin};
 pub use policy::{Quorum, WitnessPolicy};
-pub(crate) use seal::seal;
-pub use seal::{check_seal, may_sign, may_sign_call, transaction_hash};
+pub(crate) use sender_signature::seal;
+pub use sender_signature::{check_seal, may_sign, may_sign_call, transaction_hash};
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use prost::Message;

@@ -143,7 +143,8 @@ fn the_text_that_a_sender_signs_is_the_same_in_all_languages() {
     let signed: Vec<String> =
         transactions.iter().map(|transaction| hex::encode(transaction.encode_to_vec())).collect();
     let hashes = transactions.each_ref().map(transaction_hash);
-    let vectors = json!({ "sent": sent, "with_defaults": signed, "text": seal::signed_text(&hashes) });
+    let vectors =
+        json!({ "sent": sent, "with_defaults": signed, "text": sender_signature::signed_text(&hashes) });
     golden_json("seal.json", &vectors);
 }
 

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use client::v1::{self, Reason};
-use client::{Outcome, Receipt, Refused, RequestId};
+use client::{Outcome, Refused, RequestId, Success};
 use http_body_util::{BodyExt, Full};
 use node::wire::json::JsonCodec;
 use serde_json::Value;
@@ -36,10 +36,10 @@ fn read(request_id: RequestId, result: &Value) -> Option<Outcome> {
     let index = result["index"].as_str()?.parse().ok()?;
     let place = result["place"].as_u64()?.try_into().ok()?;
     let repeated = result["repeated"].as_bool()?;
-    let receipt = Receipt { request_id, index, place, repeated, events: Vec::new() };
+    let success = Success { request_id, index, place, repeated, events: Vec::new() };
     match result["outcome"].as_str()? {
-        "OUTCOME_DONE" | "OUTCOME_PENDING" => Some(Outcome::Done(receipt)),
-        "OUTCOME_REVERSED" => Some(Outcome::Reversed { receipt, by: result["reversed_by"].as_str()?.into() }),
+        "OUTCOME_DONE" | "OUTCOME_PENDING" => Some(Outcome::Done(success)),
+        "OUTCOME_REVERSED" => Some(Outcome::Reversed { success, by: result["reversed_by"].as_str()?.into() }),
         "OUTCOME_REFUSED" => {
             let reason = Reason::from_str_name(result["reason"].as_str()?)?;
             let first = None;

@@ -282,9 +282,9 @@ impl Caller {
         let is_measuring = self.phase() == MEASURE;
         let counts = &mut self.counts;
         match result {
-            Ok(Outcome::Done(receipt)) => {
+            Ok(Outcome::Done(success)) => {
                 counts.done += u64::from(is_measuring);
-                self.traffic.record_creation(creation, receipt.index, receipt.place);
+                self.traffic.record_creation(creation, success.index, success.place);
             }
             Ok(Outcome::Refused(refused)) if is_measuring => {
                 *counts.refused.entry(refused.reason.as_str_name()).or_default() += 1;

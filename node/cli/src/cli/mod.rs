@@ -7,6 +7,7 @@
 
 pub mod accounts;
 pub mod audit;
+mod audit_log;
 pub mod backup;
 mod catch_up;
 pub mod cert;
@@ -38,7 +39,6 @@ pub mod statistics;
 pub mod status;
 pub mod submit;
 pub mod till_rows;
-mod trail;
 pub mod upgrade;
 
 pub(crate) use executor::{block_on, interrupted};
@@ -117,7 +117,7 @@ enum Command {
     /// Recalculates every sum of the ledger from a node's records, and reports wrong ones
     Audit(audit::AuditArgs),
     /// Prints the audit log of a node, and checks that nobody has changed it
-    Trail(trail::TrailArgs),
+    Trail(audit_log::AuditLogArgs),
     /// Gathers the facts about an incident
     #[command(subcommand)]
     Debug(debug::DebugCommand),
@@ -204,7 +204,7 @@ pub fn run() -> anyhow::Result<Exit> {
         Command::Proof(command) => block_on(proof::run(command)),
         Command::Ledger(command) => export::run(command),
         Command::Audit(args) => audit::run(args),
-        Command::Trail(args) => Ok(trail::run(&args)?),
+        Command::Trail(args) => Ok(audit_log::run(&args)?),
         Command::Debug(command) => block_on(debug::run(command)),
         Command::Platform(command) => block_on(platform::run(command)),
         Command::Gateway(args) => block_on(gateway::run(args)),

@@ -381,7 +381,7 @@ impl QueryRunner {
             What::Policy => self.policy().await?,
             What::Restore { institution } => self.restore(institution.unwrap_or_default()).await?,
             What::Tariff { area, premium, year } => self.tariff(area, premium, year).await?,
-            What::Receipt { request_id, caller } => self.receipt(request_id, caller).await?,
+            What::Receipt { request_id, caller } => self.result_of_request(request_id, caller).await?,
             What::Payments { institution, reference } => self.payments(institution, reference).await?,
             What::Bill { issuer, bill } => self.bill(issuer, &bill).await?,
             What::Bills { person, side, amount } => {
@@ -492,7 +492,11 @@ impl QueryRunner {
         Ok(QueryResult { response, text })
     }
 
-    async fn receipt(&mut self, request_id: String, caller: v1::Caller) -> Result<QueryResult, CliError> {
+    async fn result_of_request(
+        &mut self,
+        request_id: String,
+        caller: v1::Caller,
+    ) -> Result<QueryResult, CliError> {
         let request =
             v1::GetReceiptRequest { request_id, caller: Some(caller), consistency: self.consistency };
         let response = LedgerClient::new(self.node.channel.clone()).get_receipt(request).await;
@@ -559,8 +563,8 @@ impl QueryRunner {
             let fields = [decision, &decision["sender"]].into_iter().filter_map(Value::as_object).flatten();
             let mut row = Value::Object(fields.map(|(name, value)| (name.clone(), value.clone())).collect());
             row["bill"] = decision["transaction"]["revise_bill"]["bill"].clone();
-            if let Some(verb) = decision["verb"].as_str().and_then(program::i18n::chinese) {
-                row["verb"] = verb.into();
+            if let Some(transaction_type) = decision["verb"].as_str().and_then(program::i18n::chinese) {
+                row["verb"] = transaction_type.into();
             }
             row
         };

@@ -1,6 +1,6 @@
 //! `gongji send`: sends one transaction whose fields are given as flags, and explains its outcome.
 //!
-//! [`verbs`] reads the verbs and their fields from the descriptors of the API, and [`flags`] makes commands of them. So a
+//! [`transaction_types`] reads the verbs and their fields from the descriptors of the API, and [`flags`] makes commands of them. So a
 //! new verb needs no code here. [`caller`] finds the caller, [`replacement`] keeps the other fields of a setting, and
 //! [`answer`] puts the outcome into words.
 
@@ -21,7 +21,7 @@ use caller::Roles;
 use client::trust::Purpose;
 use client::{Caller, Error, Keyring, Outcome, Prepared, RequestId, v1};
 use flags::Call;
-use node::wire::verbs;
+use node::wire::transaction_types;
 use program::i18n::relayed::FIELD;
 use serde_json::Value;
 use std::time::Duration;
@@ -103,17 +103,17 @@ pub async fn run(args: SendArgs) -> Result<Exit, CliError> {
     if args.output == Output::Json {
         let mut fields = submit::result_to_json(request_id, &result);
         if args.forecast {
-            submit::mark_as_forecast(&mut fields);
+            submit::mark_as_dry_run(&mut fields);
         }
         show::line(Value::Object(fields));
     }
     let caller = caller::format(&request.caller);
     match result {
-        Ok(Outcome::Done(receipt)) => {
+        Ok(Outcome::Done(success)) => {
             if args.output == Output::Table {
-                show::line(answer::done(&receipt, &caller, args.forecast));
+                show::line(answer::done(&success, &caller, args.forecast));
             }
-            if receipt.events.iter().any(finds_no_original) {
+            if success.events.iter().any(finds_no_original) {
                 let text = tr!(
                     "nothing was undone: {caller} has sent no request with that id. If another office has, give --caller",
                     caller

@@ -10,7 +10,7 @@ mod lines;
 mod results;
 
 pub use examples::example;
-pub use results::{mark_as_forecast, refusal, result_to_json};
+pub use results::{mark_as_dry_run, refusal, result_to_json};
 
 use super::interrupted;
 use crate::cli_error::{CliError, Exit};
@@ -63,8 +63,8 @@ A line with an amount needs a request_id, a revision, or the reference of a cred
 file books nothing twice.";
 
 pub async fn run(args: SubmitArgs) -> Result<Exit, CliError> {
-    if let Some(verb) = &args.example {
-        example(verb)?.lines().map(examples::with_request_id).for_each(show::line);
+    if let Some(transaction_type) = &args.example {
+        example(transaction_type)?.lines().map(examples::with_request_id).for_each(show::line);
         return Ok(Exit::Done);
     }
     let input = Input::open(&args.file)?;
@@ -336,7 +336,7 @@ impl FileSubmission<'_> {
                     let forecast = self.client.sending(&line_request.transaction).forecast(&prepared).await;
                     let result = forecast.map(|read| read.value);
                     let mut output = self.counts.count(line.number, prepared.request_id(), result);
-                    mark_as_forecast(&mut output);
+                    mark_as_dry_run(&mut output);
                     output
                 }
                 Err(error) => self.counts.malformed(line.number, None, &error.field, &error.problem),

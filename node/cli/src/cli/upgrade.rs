@@ -114,9 +114,9 @@ async fn choices_of_the_ledger(nation: &Client, in_force: u32) -> Result<Vec<Pre
             choices.push(nation.set_account_keeping(province, UNIX_EPOCH, false).prepare());
         }
     }
-    if in_force < level::OUTSIDE_ACCOUNTS.into() {
+    if in_force < level::EXTERNAL_ACCOUNTS.into() {
         // The nodes take no choice below this level.
-        demand_done(nation.activate_rules(level::OUTSIDE_ACCOUNTS).send().await?)?;
+        demand_done(nation.activate_rules(level::EXTERNAL_ACCOUNTS).send().await?)?;
     }
     Ok(choices)
 }

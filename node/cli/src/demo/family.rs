@@ -6,7 +6,7 @@ use super::platform::IDENTITY_CARD;
 use super::roles::{SUZHOU, ZHENGZHOU};
 use crate::cli_error::{CliError, Exit};
 use client::v1::{Application, ApplicationState};
-use client::{Call, Caller, Client, Insurance, Kinship, NotDone, Receipt, Verb, Yuan};
+use client::{Call, Caller, Client, Insurance, Kinship, NotDone, Success, TransactionType, Yuan};
 use gateway::PersonKey;
 use std::sync::atomic::Ordering;
 use testbed::cluster::CONVERGE_TIMEOUT;
@@ -60,7 +60,7 @@ pub async fn answer_to(client: &Client, application: &str) -> Result<Application
 }
 
 /// Sends a call that is expected to be done.
-pub async fn done<V: Verb>(call: Call<V>) -> Result<Receipt, CliError> {
+pub async fn done<V: TransactionType>(call: Call<V>) -> Result<Success, CliError> {
     call.send().await?.done().map_err(|not_done| match not_done {
         NotDone::Refused(refused) => {
             CliError::new(Exit::Refused, tr!("a step of the story was refused")).because(refused)

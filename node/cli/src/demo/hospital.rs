@@ -32,7 +32,7 @@ pub struct Hospital {
 
 /// What the counter learns from the answer to a settlement or a cancellation. Amounts are fen.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Bill {
+pub struct TillAnswer {
     pub setl_id: String,
     /// The part that relatives have paid.
     pub aid: i128,
@@ -72,21 +72,21 @@ impl Hospital {
     }
 
     /// Settles the fee of the patient with this card. Returns none if that was not done.
-    pub async fn settle(&self, msgid: &str, card: &str, fee: Yuan) -> Result<Option<Bill>, CliError> {
+    pub async fn settle(&self, msgid: &str, card: &str, fee: Yuan) -> Result<Option<TillAnswer>, CliError> {
         let data = json!({"psn_no": card, "medfee_sumamt": fee.to_string()});
         self.transact(SETTLE, msgid, data).await
     }
 
     /// Cancels a settlement. Returns none if that was not done.
-    pub async fn cancel(&self, card: &str, setl_id: &str) -> Result<Option<Bill>, CliError> {
+    pub async fn cancel(&self, card: &str, setl_id: &str) -> Result<Option<TillAnswer>, CliError> {
         self.transact(CANCEL, &self.new_msgid(), json!({"psn_no": card, "setl_id": setl_id})).await
     }
 
     /// Sends a message. If its outcome is unknown, it is reversed, as `docs/gateway-sandbox.md` demands.
-    async fn transact(&self, infno: &str, msgid: &str, data: Value) -> Result<Option<Bill>, CliError> {
+    async fn transact(&self, infno: &str, msgid: &str, data: Value) -> Result<Option<TillAnswer>, CliError> {
         if let Some(answer) = self.send(infno, msgid, &data).await {
             let info = &answer["output"]["setlinfo"];
-            let bill = Bill {
+            let bill = TillAnswer {
                 setl_id: text(&info["setl_id"]).to_owned(),
                 aid: fen(&info["acct_mulaid_pay"]),
                 cash: fen(&info["psn_cash_pay"]),

@@ -107,8 +107,8 @@ pub async fn keep_paying(client: Client, families: &[Family], profile: &TrafficP
         for _ in 0..PAYMENTS_PER_CREDIT {
             tokio::time::sleep(PAYMENT_INTERVAL).await;
             let transaction = workload::transaction(traffic.next_request(time_of_day()));
-            if let Ok(Outcome::Done(receipt)) = submitter.submit(prepared(&transaction)).await {
-                traffic.record_done(&transaction, receipt.index, receipt.place);
+            if let Ok(Outcome::Done(success)) = submitter.submit(prepared(&transaction)).await {
+                traffic.record_done(&transaction, success.index, success.place);
             }
         }
     }
@@ -127,8 +127,8 @@ async fn run_caller(submitter: Submitter, mut traffic: Traffic, history: History
     while !stop.load(Ordering::Relaxed) {
         let transaction = workload::transaction(traffic.next_request(time_of_day()));
         let op = history.begin(transaction.clone(), Expect::Either(ALLOWED_REFUSALS));
-        if let Ok(Outcome::Done(receipt)) = history.attempt(op, |prepared| submitter.submit(prepared)).await {
-            traffic.record_done(&transaction, receipt.index, receipt.place);
+        if let Ok(Outcome::Done(success)) = history.attempt(op, |prepared| submitter.submit(prepared)).await {
+            traffic.record_done(&transaction, success.index, success.place);
         }
     }
 }

@@ -3,7 +3,7 @@
 
 use super::drill::KillRequest;
 use super::family::{Family, answer_to};
-use super::hospital::Bill;
+use super::hospital::TillAnswer;
 use super::local::{self, text};
 use super::parties::Parties;
 use super::replicas::{self, Replicas};
@@ -124,7 +124,7 @@ impl StoryPage {
             .route("/records/{daughter}/{father}", get(records))
             .route("/movements", get(movements))
             .route("/nodes/{father}", get(nodes))
-            .route("/receipt/{index}/{place}", get(receipt))
+            .route("/receipt/{index}/{place}", get(success))
             .layer(from_fn(refuse_other_sites))
             .with_state(Arc::new(self));
         local::serve(routes).await
@@ -164,7 +164,7 @@ async fn send(State(page): Page, body: String) -> Reply {
     let prepared =
         Prepared::new(&v1::Transaction { request_id: RequestId::fresh().to_string(), ..transaction })?;
     let answer = match page.parties.app.within(SUBMIT_TIMEOUT).submit(&prepared).await {
-        Ok(Outcome::Done(receipt) | Outcome::Reversed { receipt, .. }) => match receipt.application() {
+        Ok(Outcome::Done(success) | Outcome::Reversed { success, .. }) => match success.application() {
             Some(application) => {
                 let answer = answer_to(&page.parties.auditor, application).await?;
                 let is_funded = answer.state() == ApplicationState::Funded;
@@ -191,7 +191,7 @@ async fn settle(State(page): Page, body: String) -> Reply {
     let msgid = fields["msgid"].as_str().map_or_else(|| hospital.new_msgid(), str::to_owned);
     let started = Instant::now();
     let bill = hospital.settle(&msgid, text(&fields["card"]), fee).await?;
-    let describe = |Bill { setl_id, aid, cash }| json!({"msgid": msgid, "setl_id": setl_id, "aid": format_signed(aid), "cash": format_signed(cash)});
+    let describe = |TillAnswer { setl_id, aid, cash }| json!({"msgid": msgid, "setl_id": setl_id, "aid": format_signed(aid), "cash": format_signed(cash)});
     Ok(json!({"bill": bill.map(describe), "waited_ms": started.elapsed().as_millis() as u64}).to_string())
 }
 
@@ -247,7 +247,7 @@ async fn nodes(State(page): Page, Path(father): Path<String>) -> String {
 }
 
 /// The receipt of a decision, as a file to keep.
-async fn receipt(State(page): Page, Path((index, place)): Path<(u64, u32)>) -> Result<Response, Failure> {
+async fn success(State(page): Page, Path((index, place)): Path<(u64, u32)>) -> Result<Response, Failure> {
     let proof = page.parties.auditor.prove(index, place).await?;
     let name = format!("attachment; filename=\"{index}-{place}.tlog-proof\"");
     Ok(([("content-disposition", name)], proof.to_string()).into_response())

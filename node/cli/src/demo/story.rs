@@ -2,7 +2,7 @@
 
 use super::book::OPENING_BALANCE;
 use super::family::{Family, done};
-use super::hospital::Bill;
+use super::hospital::TillAnswer;
 use super::narrator::Narrator;
 use super::parties::Parties;
 use super::roles::GATEWAY;
@@ -135,7 +135,7 @@ impl Story<'_> {
 
     /// Settles a fee with aid, and returns the id of the message and the bill. On a busy machine, the gateway may give up
     /// on the ledger and leave the share in cash. The father then comes again.
-    async fn settle(&self, share: u64) -> Result<(String, Bill), CliError> {
+    async fn settle(&self, share: u64) -> Result<(String, TillAnswer), CliError> {
         let hospital = &self.parties.hospital;
         let attempt = async || {
             let msgid = hospital.new_msgid();

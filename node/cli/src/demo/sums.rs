@@ -28,10 +28,10 @@ pub async fn check_money(
     let mut paid_in = 0;
     let mut spent = 0;
     for decision in entries.iter().flat_map(|entry| &entry.decisions) {
-        let (Outcome::Done(receipt) | Outcome::Reversed { receipt, .. }) = &decision.outcome else {
+        let (Outcome::Done(success) | Outcome::Reversed { success, .. }) = &decision.outcome else {
             continue;
         };
-        for event in receipt.events.iter().flat_map(|event| &event.kind) {
+        for event in success.events.iter().flat_map(|event| &event.kind) {
             match event {
                 // What the ledger has of an account in Jiangsu is a part of its balance in the book.
                 Kind::PersonEnrolled(event)

@@ -2,7 +2,7 @@
 
 use axum::http::{self, Uri, request};
 use client::v1::consistency::Level;
-use client::v1::{self, transaction::Call as Verb};
+use client::v1::{self, transaction::Call as TransactionType};
 use node::wire::json::JsonCodec;
 use prost::{Message, Name};
 use spreadsheet::yuan;
@@ -85,7 +85,7 @@ impl Call {
         call.transaction = transaction.unwrap_or_default();
         call.is_local = method == Method::Forecast && asks_without_leader(&head.uri, body);
         match call.transaction.call.clone() {
-            Some(Verb::ReviseBill(revision)) => Call { revision, ..call },
+            Some(TransactionType::ReviseBill(revision)) => Call { revision, ..call },
             _ => Call { method: Method::Other, ..call },
         }
     }
@@ -130,7 +130,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_query_string_makes_a_forecast_by_http_local() {
+    fn the_query_string_makes_a_dry_run_by_http_local() {
         let is_local = |query: &str| {
             let request = http::Request::post(format!("/v2/transactions:forecast{query}")).body(());
             let (head, ()) = request.expect("a request").into_parts();

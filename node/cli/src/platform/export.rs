@@ -11,7 +11,7 @@ use std::path::Path;
 
 /// A bill of a test patient, as the platform has it.
 #[derive(Clone, Debug)]
-pub struct Bill {
+pub struct ExportedBill {
     pub case: Case,
     /// Its number in the ledger.
     pub number: String,
@@ -22,7 +22,7 @@ pub struct Bill {
 }
 
 /// Returns the bills of the test patients, and leaves out the others.
-pub fn read(path: &Path) -> Result<Vec<Bill>, CliError> {
+pub fn read(path: &Path) -> Result<Vec<ExportedBill>, CliError> {
     let cases: BTreeMap<String, Case> = Case::ALL.iter().map(|case| (case.certno(), *case)).collect();
     let mut bills = Vec::new();
     Table::open(path, &kinds::PLATFORM_BILLS, TableOptions::for_lookups(None), &Terminal)?.for_each(
@@ -30,7 +30,7 @@ pub fn read(path: &Path) -> Result<Vec<Bill>, CliError> {
             let document = row.if_filled(PERSON.number, |_| row.document(PERSON, OddNumbers::Admit))?;
             if let Some(&case) = document.and_then(|document| cases.get(document.number())) {
                 let number = gateway::bill_in_ledger(&row.id(row.filled("setl_id")?)?);
-                bills.push(Bill {
+                bills.push(ExportedBill {
                     case,
                     number,
                     share: row.fen("share")?,

@@ -2,7 +2,7 @@
 
 use super::call::{Call, Method};
 use super::cases::Case;
-use super::export::Bill;
+use super::export::ExportedBill;
 use super::faults;
 use super::judge::{Evidence, Verdict};
 use super::keys::Keys;
@@ -278,7 +278,7 @@ impl Line {
     }
 
     /// Lets the late request arrive, and judges all cases.
-    pub async fn judge(&self, export: &[Bill]) -> Result<Vec<(Case, Verdict)>, CliError> {
+    pub async fn judge(&self, export: &[ExportedBill]) -> Result<Vec<(Case, Verdict)>, CliError> {
         let test_ledger = self.ledger.read().await;
         let late =
             self.notes.lock().revisions(Case::LateRequest).next().map(|sent| sent.call.transaction.clone());
@@ -288,7 +288,7 @@ impl Line {
         }
         let mut verdicts = Vec::new();
         for &case in Case::ALL {
-            let bills: Vec<&Bill> = export.iter().filter(|bill| bill.case == case).collect();
+            let bills: Vec<&ExportedBill> = export.iter().filter(|bill| bill.case == case).collect();
             let mut ledger: BTreeMap<String, i128> =
                 bills.iter().map(|bill| (bill.number.clone(), 0)).collect();
             ledger.extend(self.notes.lock().revisions(case).map(|sent| (sent.bill().to_owned(), 0)));

@@ -9,7 +9,7 @@ use crate::demo::authority::LocalAuthority;
 use crate::demo::local;
 use client::trust::{Job, Name};
 use client::v1::transaction::Call;
-use client::{Caller, Client, Error, Keyring, Outcome, Prepared, Receipt, RequestId, v1};
+use client::{Caller, Client, Error, Keyring, Outcome, Prepared, RequestId, Success, v1};
 use futures::future::try_join_all;
 use node::host::clock::time_of_day;
 use node::host::fault::Fault;
@@ -237,7 +237,7 @@ impl TestLedger {
     }
 
     /// The same for one that must be done.
-    async fn send(&self, transaction: v1::Transaction) -> Result<Receipt, CliError> {
+    async fn send(&self, transaction: v1::Transaction) -> Result<Success, CliError> {
         let outcome = self.decide(transaction).await?;
         outcome.clone().done().map_err(|_| from_testbed(testbed::Error::NotDone(outcome)))
     }

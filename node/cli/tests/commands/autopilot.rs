@@ -75,10 +75,10 @@ async fn the_preferred_leader_replaces_a_dead_voter_as_soon_as_it_has_a_candidat
     run(preferred, "status").await.done("nodes that may vote: 12000001, 13000002").done("need 2 of 3");
 
     shutdown(nodes.into_iter().chain([learner, successor])).await;
-    let trail = async |id: u64| gongji(["trail", text(&dir.path().join(id.to_string()))]).await;
-    trail(11_000_001).await.done("autopilot on").done("hand the lead to node/12000001");
+    let audit_log = async |id: u64| gongji(["trail", text(&dir.path().join(id.to_string()))]).await;
+    audit_log(11_000_001).await.done("autopilot on").done("hand the lead to node/12000001");
     let replaced = "replace the absent voter node/13000001 by node/44000001";
-    trail(12_000_001).await.done("no learner can take its place").done(replaced);
+    audit_log(12_000_001).await.done("no learner can take its place").done(replaced);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -2,6 +2,7 @@
 
 mod accounts;
 mod audit;
+mod audit_log;
 mod autopilot;
 mod backup;
 mod backup_service;
@@ -41,4 +42,3 @@ mod statement;
 mod status;
 mod submit;
 mod systemd;
-mod trail;

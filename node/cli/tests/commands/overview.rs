@@ -48,8 +48,11 @@ async fn a_clerk_finds_a_person_by_the_identity_number_and_learns_why_he_paid_ca
     let page = String::from_utf8(output.stdout).expect("UTF-8");
     let cash = page.lines().find(|line| line.contains(" 80.00")).unwrap_or_default();
     assert!(page.contains("可用 0.00 元") && page.contains(&father) && cash.contains("冻结"), "{page}");
-    let (trail, _) = node::health::admin_log::read(&secured.dir.path().join("node")).expect("a trail");
-    assert!(trail.concat().contains(&father) && !trail.concat().contains(&NUMBER[..17]), "{trail:?}");
+    let (audit_log, _) = node::health::audit_log::read(&secured.dir.path().join("node")).expect("a trail");
+    assert!(
+        audit_log.concat().contains(&father) && !audit_log.concat().contains(&NUMBER[..17]),
+        "{audit_log:?}"
+    );
 
     cluster.done(suzhou.release_relation(relation)).await;
     secured.run("320500", &["query", "overview", DAUGHTER]).await.done("Paid for relatives").done(" 512.00");

@@ -2,7 +2,7 @@
 
 use crate::family::{SUZHOU, ZHENGZHOU, month, populate, today, yuan};
 use crate::program::Secured;
-use client::{Caller, Client, InstitutionKind, Insurance, Keyring, Kinship, Prepared, Receipt, Yuan, v1};
+use client::{Caller, Client, InstitutionKind, Insurance, Keyring, Kinship, Prepared, Success, Yuan, v1};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use serde_json::Value;
@@ -101,7 +101,7 @@ fn schemes() -> Vec<Pair> {
     pairs
 }
 
-async fn submit(client: &Client, calls: impl Iterator<Item = Prepared>) -> Vec<Receipt> {
+async fn submit(client: &Client, calls: impl Iterator<Item = Prepared>) -> Vec<Success> {
     let outcomes = client.submit_batch(&calls.collect::<Vec<_>>()).await.into_iter();
     outcomes.map(|outcome| outcome.expect("sent").done().expect("done")).collect()
 }
@@ -152,7 +152,7 @@ async fn live(nation: &Secured, pairs: &[Pair]) {
             .map(|pair| suzhou.propose_relation(&pair.donor, &pair.patient, pair.kinship).prepare());
         bound.extend(submit(clerk.as_ref().unwrap_or(client), proposals).await);
     }
-    let relations = || bound.iter().map(|receipt| receipt.relation().expect("a relation")).zip(pairs);
+    let relations = || bound.iter().map(|success| success.relation().expect("a relation")).zip(pairs);
     submit(client, relations().map(|(id, _)| zhengzhou.accept_relation(id).prepare())).await;
     let quota =
         |pair: &Pair| whole(pair.bills.iter().flatten().map(|(.., amount)| *amount).sum::<u64>().max(50));

@@ -181,7 +181,7 @@ async fn after_a_lost_answer_the_printed_line_asks_again_and_nobody_pays_twice()
 }
 
 #[tokio::test]
-async fn shells_complete_verbs_flags_and_values() {
+async fn shells_complete_transaction_types_flags_and_values() {
     let script = gongji(["completion", "bash"]).await.done("").out;
     let folder = tempfile::tempdir().expect("a folder");
     std::fs::write(folder.path().join("completion"), script).expect("written");

@@ -45,7 +45,7 @@ pub fn prefetch_from_disk(state: &mut State, now: Stamp, transactions: &[Transac
     let mut relations: Vec<RelationNo> =
         relations.copied().take(RELATIONS_PER_TRANSACTION * transactions.len()).collect();
     if state.persons.is_partly_evicted() || state.payments.is_partly_evicted() {
-        relations.extend(prefetch_other_verbs(state, transactions));
+        relations.extend(prefetch_other_transaction_types(state, transactions));
     }
 
     state.persons.fetch(state.relations.fetch(relations).into_iter().map(|relation| relation.donor));
@@ -75,7 +75,7 @@ pub(super) fn own_account_covers(state: &State, person: &PersonRecord, reads: Re
 
 /// Prefetches invoices, revisions and the records of other frequent verbs. Returns the relations that these verbs will
 /// read.
-fn prefetch_other_verbs(state: &mut State, transactions: &[Transaction]) -> Vec<RelationNo> {
+fn prefetch_other_transaction_types(state: &mut State, transactions: &[Transaction]) -> Vec<RelationNo> {
     let reads = transactions.iter().map(|transaction| transaction.profile().reads);
     state.invoices.prefetch(reads.clone().flat_map(Reads::invoice_keys));
     prefetch_persons(

@@ -60,7 +60,7 @@ pub struct Page {
 }
 
 /// True if the province keeps its accounts in its own book at the time of the state.
-pub fn is_outside(state: &State, province: Province) -> bool {
+pub fn is_externally_held(state: &State, province: Province) -> bool {
     state.provinces.get(province).is_some_and(|record| record.keeping_at(state.time()).outside)
 }
 
@@ -110,7 +110,8 @@ impl Reader<'_> {
         }
 
         let account = record.account.unwrap_or(Account::empty(record.area));
-        let is_frozen_here = was_kept_here && self.has(account.area) && is_outside(state, self.province);
+        let is_frozen_here =
+            was_kept_here && self.has(account.area) && is_externally_held(state, self.province);
         let (available, total) = if is_frozen_here {
             (account.available, Sum::from(account.available).plus(account.reserved).plus(account.held))
         } else {

@@ -176,7 +176,7 @@ impl LastRestore {
         Some(Checklist {
             programs,
             late_institutions: late.take(MAX_LATE_INSTITUTIONS).collect(),
-            awaits_book: super::book::is_outside(state, province) && !has_agreed,
+            awaits_book: super::book::is_externally_held(state, province) && !has_agreed,
         })
     }
 

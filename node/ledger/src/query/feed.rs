@@ -548,7 +548,7 @@ impl<'a> Resolver<'a> {
         if !amount.is_zero() {
             let FeedParty { person, relation, .. } = party;
             let area = self.state.effective_area_in(area, self.context.at.month());
-            let outside = self.state.was_kept_outside(area, self.context.at, self.context.position);
+            let outside = self.state.was_externally_held(area, self.context.at, self.context.position);
             self.found.postings.push(Posting { person, area, kind, amount, relation, outside });
         }
     }

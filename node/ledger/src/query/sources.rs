@@ -8,7 +8,7 @@ use crate::command::{Credential, CredentialKind, Spend};
 use crate::decision::{Refusal, Skipped};
 use crate::id::{Area, Institution, MedType, Position};
 use crate::money::Fen;
-use crate::rules::pay::{self, Bill, Plan};
+use crate::rules::pay::{self, Charge, Plan};
 use crate::state::{Payee, PaymentNo, PersonNo, RelationNo, RelationState, Shortfall, State, Use};
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
@@ -58,12 +58,12 @@ pub struct Spendable {
 }
 
 /// The money that would pay a person's bill at an institution, or at any open one in the person's own area.
-/// The state must be that of a [`dry_run`](crate::dry_run), because quotas expire and limits begin anew while
+/// The state must be that of a [`with_dry_run`](crate::with_dry_run), because quotas expire and limits begin anew while
 /// nothing is decided.
 pub fn spendable(state: &State, person: PersonNo, institution: Option<Institution>) -> Spendable {
     let payee = institution.and_then(|institution| state.institutions.get(institution));
     let area = payee.map_or(state.home_area(person), |payee| state.effective_area(payee.area));
-    let planned = largest_bill(state, person, institution).and_then(|bill| pay::plan(state, &bill));
+    let planned = largest_charge(state, person, institution).and_then(|bill| pay::plan(state, &bill));
     let record = &state.persons[person];
     let plan = planned.as_ref().ok();
     let source = |relation| match plan {
@@ -80,7 +80,11 @@ pub fn spendable(state: &State, person: PersonNo, institution: Option<Institutio
 }
 
 /// A bill of the largest amount, whose plan takes all that each source can pay.
-fn largest_bill(state: &State, person: PersonNo, institution: Option<Institution>) -> Result<Bill, Refusal> {
+fn largest_charge(
+    state: &State,
+    person: PersonNo,
+    institution: Option<Institution>,
+) -> Result<Charge, Refusal> {
     let id = state.current_id(person);
     if let Some(institution) = institution {
         let spend = Spend {
@@ -99,7 +103,7 @@ fn largest_bill(state: &State, person: PersonNo, institution: Option<Institution
 
     // A plan depends on the area of an institution, and not on its code.
     let any = Institution::new("H00000000000").expect("the literal is a well-formed institution code");
-    Ok(Bill {
+    Ok(Charge {
         replaces: None,
         beneficiary: pay::require_spender(state, id)?,
         payee: Payee::Institution(any, MedType::OUTPATIENT),

@@ -15,11 +15,11 @@ pub fn report(state: &State, until: Month) -> Report {
     let tallies = tallies.map(|((month, donor_province, _, scope, usage), record)| {
         (*month, *donor_province, *scope, *usage, record)
     });
-    Report { lacks_direct_aid_of: provinces_outside(state, until), ..Report::of(until, tallies) }
+    Report { lacks_direct_aid_of: provinces_with_book(state, until), ..Report::of(until, tallies) }
 }
 
 /// The provinces that have kept their accounts outside at some moment from January until this month.
-fn provinces_outside(state: &State, until: Month) -> Vec<Province> {
+fn provinces_with_book(state: &State, until: Month) -> Vec<Province> {
     let start = Month { month: 1, ..until }.start();
     let period = start..until.next().start().min(state.time().plus_ms(1));
     let outside = state.provinces.iter().filter(|(_, record)| {

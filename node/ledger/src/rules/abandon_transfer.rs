@@ -1,6 +1,6 @@
 //! A transfer to another province is abandoned.
 
-use super::{RuleResult, Verb, is_agency, is_person, transfer};
+use super::{RuleResult, TransactionType, is_agency, is_person, transfer};
 use crate::command::Caller;
 use crate::decision::Events;
 use crate::id::CaseId;
@@ -14,7 +14,7 @@ pub struct AbandonTransfer {
     pub case: CaseId,
 }
 
-impl Verb for AbandonTransfer {
+impl TransactionType for AbandonTransfer {
     fn permits(&self, caller: &Caller) -> bool {
         matches!(caller, Caller::Person(_)) || is_agency(caller)
     }

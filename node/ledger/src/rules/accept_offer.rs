@@ -1,7 +1,7 @@
 //! An offer of a quota is accepted.
 
 use super::quota::{Raised, keeps_expiry, raise};
-use super::{RuleResult, Verb, done, ensure, ensure_none, is_agency, offer};
+use super::{RuleResult, TransactionType, done, ensure, ensure_none, is_agency, offer};
 use crate::command::{Caller, Expiry};
 use crate::decision::{Event, Refusal};
 use crate::id::OfferId;
@@ -19,7 +19,7 @@ pub struct AcceptOffer {
     pub offer: OfferId,
 }
 
-impl Verb for AcceptOffer {
+impl TransactionType for AcceptOffer {
     fn permits(&self, caller: &Caller) -> bool {
         matches!(caller, Caller::Person(_))
     }

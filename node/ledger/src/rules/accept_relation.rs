@@ -3,7 +3,7 @@
 use super::candidate::Candidate;
 use super::propose_relation::{activate, check_parties, ensure_donor_capacity};
 use super::release::{self, is_party};
-use super::{RuleResult, Verb, acts_for_party, done, ensure, is_agency};
+use super::{RuleResult, TransactionType, acts_for_party, done, ensure, is_agency};
 use crate::command::Caller;
 use crate::decision::Refusal;
 use crate::id::RelationId;
@@ -18,7 +18,7 @@ pub struct AcceptRelation {
     pub relation: RelationId,
 }
 
-impl Verb for AcceptRelation {
+impl TransactionType for AcceptRelation {
     fn permits(&self, caller: &Caller) -> bool {
         matches!(caller, Caller::Person(_))
     }

@@ -1,6 +1,6 @@
 //! The new agency accepts a transfer.
 
-use super::{RuleResult, Verb, calendar, done, insures_now, is_agency, transfer};
+use super::{RuleResult, TransactionType, calendar, done, insures_now, is_agency, transfer};
 use crate::command::Caller;
 use crate::decision::Event;
 use crate::id::CaseId;
@@ -15,7 +15,7 @@ pub struct AcceptTransfer {
     pub case: CaseId,
 }
 
-impl Verb for AcceptTransfer {
+impl TransactionType for AcceptTransfer {
     fn permits(&self, caller: &Caller) -> bool {
         is_agency(caller)
     }

@@ -3,7 +3,7 @@
 //! A new program decides by the old rules at first. After the last node has been upgraded, this verb changes
 //! the rules at the same log index on all nodes. [`crate::level`] lists what each level brings.
 
-use super::{RuleResult, Verb, done};
+use super::{RuleResult, TransactionType, done};
 use crate::command::Caller;
 use crate::decision::Event;
 use crate::level;
@@ -17,7 +17,7 @@ pub struct ActivateRules {
     pub level: u16,
 }
 
-impl Verb for ActivateRules {
+impl TransactionType for ActivateRules {
     fn permits(&self, caller: &Caller) -> bool {
         *caller == Caller::National
     }

@@ -1,6 +1,6 @@
 //! A person activates the wallet (医保钱包).
 
-use super::{RuleResult, Verb, acts_for, done, ensure, is_agency};
+use super::{RuleResult, TransactionType, acts_for, done, ensure, is_agency};
 use crate::command::{Caller, InsuranceStatus};
 use crate::decision::{Event, Refusal};
 use crate::id::Person;
@@ -14,7 +14,7 @@ pub struct ActivateWallet {
     pub person: Person,
 }
 
-impl Verb for ActivateWallet {
+impl TransactionType for ActivateWallet {
     fn permits(&self, caller: &Caller) -> bool {
         *caller == Caller::Person(self.person)
     }

@@ -1,6 +1,6 @@
 //! The size of a province's prepayment fund is agreed.
 
-use super::{RuleResult, Verb, done, ensure};
+use super::{RuleResult, TransactionType, done, ensure};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::Province;
@@ -20,7 +20,7 @@ pub struct AdjustPrepayment {
     pub size: Fen,
 }
 
-impl Verb for AdjustPrepayment {
+impl TransactionType for AdjustPrepayment {
     fn permits(&self, caller: &Caller) -> bool {
         *caller == Caller::National
     }

@@ -2,7 +2,7 @@
 
 use super::hold::{ensure_no_open_hold, release_expired};
 use super::{
-    RuleResult, Verb, ensure, ensure_money_may_leave, ensure_none, is_agency, is_insurer_of,
+    RuleResult, TransactionType, ensure, ensure_money_may_leave, ensure_none, is_agency, is_insurer_of,
     keeps_account_of, release,
 };
 use crate::command::{Caller, Insurance, InsuranceStatus};
@@ -27,7 +27,7 @@ pub struct ApplyTransfer {
     pub to: Area,
 }
 
-impl Verb for ApplyTransfer {
+impl TransactionType for ApplyTransfer {
     fn permits(&self, caller: &Caller) -> bool {
         *caller == Caller::Person(self.person) || is_agency(caller)
     }

@@ -1,6 +1,6 @@
 //! Money for a personal share is held.
 
-use super::{RuleResult, Verb, done, invoice, pay};
+use super::{RuleResult, TransactionType, done, invoice, pay};
 use crate::command::{Caller, Spend};
 use crate::decision::Event;
 use crate::id::HoldId;
@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AuthoriseSpend(pub Spend);
 
-impl Verb for AuthoriseSpend {
+impl TransactionType for AuthoriseSpend {
     fn permits(&self, caller: &Caller) -> bool {
         *caller == Caller::Institution(self.0.institution)
     }

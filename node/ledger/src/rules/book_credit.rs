@@ -1,7 +1,7 @@
 //! Money is credited to a personal account under a reference.
 
 use super::credit_account::credit;
-use super::{RuleResult, Verb, booking, is_agency, keeps_account_of};
+use super::{RuleResult, TransactionType, booking, is_agency, keeps_account_of};
 use crate::command::{Caller, CreditKind};
 use crate::decision::Event;
 use crate::id::{Person, Reference};
@@ -27,7 +27,7 @@ pub struct BookCredit {
     pub period: Option<Month>,
 }
 
-impl Verb for BookCredit {
+impl TransactionType for BookCredit {
     fn permits(&self, caller: &Caller) -> bool {
         is_agency(caller)
     }

@@ -60,7 +60,7 @@ pub(super) fn why_not_fundable(
     amount: Fen,
     reference: Reference,
 ) -> Option<Refusal> {
-    let inside = (!state.is_outside(donor)).then_some(Refusal::AccountInside);
+    let inside = (!state.is_externally_held(donor)).then_some(Refusal::AccountInside);
     let credited = state.persons[donor].account.map_or(Fen::ZERO, |account| account.credited);
     let overflow = credited.checked_add(amount).is_none().then_some(Refusal::AmountOverflow);
     why_reference_used(state, donor, reference).or(inside).or(overflow)
@@ -120,7 +120,7 @@ pub(super) fn debit(
 /// outside. That book still has the money frozen, so it must not reach another one (rule `outside-leaving`).
 pub(super) fn return_to_province(state: &mut State, person: PersonNo) -> Option<Event> {
     let available = state.persons[person].account?.available;
-    let must_return = state.is_outside(person) && !available.is_zero();
+    let must_return = state.is_externally_held(person) && !available.is_zero();
     if !must_return {
         return None;
     }

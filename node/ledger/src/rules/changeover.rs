@@ -29,10 +29,10 @@ pub(super) fn is_sweep_due(state: &State, now: Stamp) -> bool {
 /// True for direct aid, active or proposed, whose donor's account is kept outside.
 pub(super) fn has_ended(state: &State, relation: RelationNo) -> bool {
     let record = &state.relations[relation];
-    state.rule_level() >= level::DIRECT_AID_ENDS_OUTSIDE
+    state.rule_level() >= level::CHANGEOVER_ENDS_DIRECT_AID
         && record.direct.is_some()
         && matches!(record.state, RelationState::Active | RelationState::Proposed { .. })
-        && state.is_outside(record.donor)
+        && state.is_externally_held(record.donor)
 }
 
 /// Examines the next relations, and ends those that a changeover has ended. All provinces share one pass.
@@ -70,7 +70,7 @@ pub(super) fn note_direct_aid(state: &mut State, donor: PersonNo) {
 /// The provinces that keep their accounts outside and may have direct aid left, each with the number of
 /// relations that were examined for it.
 fn unswept_provinces(state: &State, now: Stamp) -> impl Iterator<Item = (Province, u64)> {
-    let is_in_force = state.rule_level() >= level::DIRECT_AID_ENDS_OUTSIDE;
+    let is_in_force = state.rule_level() >= level::CHANGEOVER_ENDS_DIRECT_AID;
     let affected = state.provinces.iter().filter(move |(_, record)| {
         is_in_force
             && record.keeping_at(now).outside

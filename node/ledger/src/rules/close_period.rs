@@ -9,7 +9,7 @@
 //! advance money from the funds. Nothing else changes the month meanwhile, because it is over. Its
 //! lines cannot be confirmed or paid before it is closed.
 
-use super::{RuleResult, Verb, ensure};
+use super::{RuleResult, TransactionType, ensure};
 use crate::command::{Caller, FundLevel};
 use crate::decision::{Event, Events, Refusal};
 use crate::digest::Digest;
@@ -29,7 +29,7 @@ pub struct ClosePeriod {
     pub month: Month,
 }
 
-impl Verb for ClosePeriod {
+impl TransactionType for ClosePeriod {
     fn permits(&self, caller: &Caller) -> bool {
         *caller == Caller::National
     }

@@ -1,6 +1,6 @@
 //! A transfer to another province is completed.
 
-use super::{RuleResult, Verb, insures_now, is_agency, transfer};
+use super::{RuleResult, TransactionType, insures_now, is_agency, transfer};
 use crate::command::Caller;
 use crate::decision::Events;
 use crate::id::CaseId;
@@ -14,7 +14,7 @@ pub struct CompleteTransfer {
     pub case: CaseId,
 }
 
-impl Verb for CompleteTransfer {
+impl TransactionType for CompleteTransfer {
     fn permits(&self, caller: &Caller) -> bool {
         is_agency(caller)
     }

@@ -1,6 +1,6 @@
 //! A province confirms a line of a closed month.
 
-use super::{RuleResult, Verb, done, ensure};
+use super::{RuleResult, TransactionType, done, ensure};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::{Area, Province};
@@ -23,7 +23,7 @@ pub struct ConfirmClearing {
     pub amount: Sum,
 }
 
-impl Verb for ConfirmClearing {
+impl TransactionType for ConfirmClearing {
     fn permits(&self, caller: &Caller) -> bool {
         province_on_line(caller, self.payer, self.payee).is_some()
     }

@@ -2,7 +2,7 @@
 
 use super::confirm_clearing::require_line;
 use super::recall_clearing::max_recall;
-use super::{RuleResult, Verb, done, ensure};
+use super::{RuleResult, TransactionType, done, ensure};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::Area;
@@ -27,7 +27,7 @@ pub struct ConfirmRecall {
     pub amount: Fen,
 }
 
-impl Verb for ConfirmRecall {
+impl TransactionType for ConfirmRecall {
     fn permits(&self, caller: &Caller) -> bool {
         *caller == Caller::Province(self.payee.province())
     }

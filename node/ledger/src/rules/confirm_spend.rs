@@ -1,7 +1,7 @@
 //! Money that was held is paid.
 
 use super::hold::{Resolved, require_open, resolve};
-use super::{RuleResult, Verb, ensure, invoice, is_payee_blocked, owns_hold_or_payment, pay};
+use super::{RuleResult, TransactionType, ensure, invoice, is_payee_blocked, owns_hold_or_payment, pay};
 use crate::command::Caller;
 use crate::decision::Refusal;
 use crate::id::HoldId;
@@ -19,7 +19,7 @@ pub struct ConfirmSpend {
     pub amount: Option<Fen>,
 }
 
-impl Verb for ConfirmSpend {
+impl TransactionType for ConfirmSpend {
     fn permits(&self, caller: &Caller) -> bool {
         matches!(caller, Caller::Institution(_))
     }

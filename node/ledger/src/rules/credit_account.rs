@@ -1,6 +1,8 @@
 //! Money is credited to a personal account (个人账户).
 
-use super::{RuleResult, Verb, booking, done, ensure, ensure_none, is_agency, keeps_account_of, transfer};
+use super::{
+    RuleResult, TransactionType, booking, done, ensure, ensure_none, is_agency, keeps_account_of, transfer,
+};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::{Person, Reference};
@@ -24,7 +26,7 @@ pub struct CreditAccount {
     pub period: Month,
 }
 
-impl Verb for CreditAccount {
+impl TransactionType for CreditAccount {
     fn permits(&self, caller: &Caller) -> bool {
         is_agency(caller)
     }
@@ -51,7 +53,7 @@ pub(super) fn credit(
     let person = state.require_person(id)?;
     let account = state.persons[person].account.as_ref().ok_or(Refusal::AccountMissing)?;
     ensure_none(&[reference.and_then(|reference| booking::why_reference_used(state, person, reference))])?;
-    ensure(!state.is_outside(person), Refusal::AccountOutside)?;
+    ensure(!state.is_externally_held(person), Refusal::AccountOutside)?;
     ensure(!state.lacks_keeping(account.area.province()), Refusal::KeepingNotChosen)?;
     let credited = account.credited.checked_add(amount).ok_or(Refusal::AmountOverflow)?;
     let in_transit = transfer::in_transit(state, person);

@@ -1,6 +1,6 @@
 //! The day of a death is set.
 
-use super::{RuleResult, Verb, done, ensure, is_agency, is_insurer_of};
+use super::{RuleResult, TransactionType, done, ensure, is_agency, is_insurer_of};
 use crate::command::{Caller, InsuranceStatus};
 use crate::decision::{Event, Refusal};
 use crate::id::{FileNumber, Person};
@@ -21,7 +21,7 @@ pub struct DateDeath {
     pub file: FileNumber,
 }
 
-impl Verb for DateDeath {
+impl TransactionType for DateDeath {
     fn permits(&self, caller: &Caller) -> bool {
         is_agency(caller)
     }

@@ -1,6 +1,6 @@
 //! A person closes the wallet (注销医保钱包).
 
-use super::{RuleResult, Verb, acts_for, done, ensure, is_agency};
+use super::{RuleResult, TransactionType, acts_for, done, ensure, is_agency};
 use crate::command::{Caller, InsuranceStatus};
 use crate::decision::{Event, Refusal};
 use crate::id::Person;
@@ -17,7 +17,7 @@ pub struct DeactivateWallet {
     pub person: Person,
 }
 
-impl Verb for DeactivateWallet {
+impl TransactionType for DeactivateWallet {
     fn permits(&self, caller: &Caller) -> bool {
         *caller == Caller::Person(self.person)
     }

@@ -1,7 +1,8 @@
 //! Money is taken out of a personal account.
 
 use super::{
-    RuleResult, Verb, booking, done, ensure, ensure_none, is_agency, keeps_account_of, why_suspended,
+    RuleResult, TransactionType, booking, done, ensure, ensure_none, is_agency, keeps_account_of,
+    why_suspended,
 };
 use crate::command::{Caller, DebitReason};
 use crate::decision::Refusal;
@@ -25,7 +26,7 @@ pub struct DebitAccount {
     pub reference: Reference,
 }
 
-impl Verb for DebitAccount {
+impl TransactionType for DebitAccount {
     fn permits(&self, caller: &Caller) -> bool {
         is_agency(caller)
     }

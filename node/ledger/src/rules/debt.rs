@@ -19,10 +19,10 @@ pub(crate) fn follow(state: &mut State, caller: &Caller, call: &Call, events: &[
         _ => None,
     });
     let payment = match call {
-        Call::ReviseBill(verb) => {
-            verb.issuer(caller).and_then(|issuer| state.payment_of_bill(issuer, verb.bill))
+        Call::ReviseBill(payload) => {
+            payload.issuer(caller).and_then(|issuer| state.payment_of_bill(issuer, payload.bill))
         }
-        Call::TrackCancellation(verb) => state.payments.find(verb.payment),
+        Call::TrackCancellation(payload) => state.payments.find(payload.payment),
         _ => named.and_then(|payment| state.payments.find(payment)),
     };
     if let Some(payment) = payment {

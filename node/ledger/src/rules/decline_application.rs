@@ -1,6 +1,6 @@
 //! A province declines an application for quota.
 
-use super::{RuleResult, Verb, application, done, ensure, is_agency};
+use super::{RuleResult, TransactionType, application, done, ensure, is_agency};
 use crate::command::{Caller, DeclineReason};
 use crate::decision::{Event, Refusal};
 use crate::id::ApplicationId;
@@ -18,7 +18,7 @@ pub struct DeclineApplication {
     pub reason: DeclineReason,
 }
 
-impl Verb for DeclineApplication {
+impl TransactionType for DeclineApplication {
     fn permits(&self, caller: &Caller) -> bool {
         is_agency(caller)
     }
@@ -28,7 +28,7 @@ impl Verb for DeclineApplication {
     }
 
     fn level(&self) -> u16 {
-        level::OUTSIDE_ACCOUNTS
+        level::EXTERNAL_ACCOUNTS
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {

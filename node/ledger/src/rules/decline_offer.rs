@@ -1,7 +1,7 @@
 //! An offer of a quota is declined or withdrawn.
 
 use super::release::is_party;
-use super::{RuleResult, Verb, done, ensure, is_agency, offer};
+use super::{RuleResult, TransactionType, done, ensure, is_agency, offer};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::OfferId;
@@ -18,7 +18,7 @@ pub struct DeclineOffer {
     pub offer: OfferId,
 }
 
-impl Verb for DeclineOffer {
+impl TransactionType for DeclineOffer {
     fn permits(&self, caller: &Caller) -> bool {
         matches!(caller, Caller::Person(_))
     }

@@ -1,7 +1,7 @@
 //! A proposed relation is declined or withdrawn.
 
 use super::release::{self, is_party};
-use super::{RuleResult, Verb, acts_for_party, done, ensure, is_agency};
+use super::{RuleResult, TransactionType, acts_for_party, done, ensure, is_agency};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::RelationId;
@@ -16,7 +16,7 @@ pub struct DeclineRelation {
     pub relation: RelationId,
 }
 
-impl Verb for DeclineRelation {
+impl TransactionType for DeclineRelation {
     fn permits(&self, caller: &Caller) -> bool {
         matches!(caller, Caller::Person(_))
     }

@@ -1,7 +1,7 @@
 //! A province disputes a line of a closed month.
 
 use super::confirm_clearing::{province_on_line, require_line};
-use super::{RuleResult, Verb, done, ensure};
+use super::{RuleResult, TransactionType, done, ensure};
 use crate::command::{Caller, DisputeReason};
 use crate::decision::{Event, Refusal};
 use crate::id::{Area, FileNumber};
@@ -26,7 +26,7 @@ pub struct DisputeClearing {
     pub file: FileNumber,
 }
 
-impl Verb for DisputeClearing {
+impl TransactionType for DisputeClearing {
     fn permits(&self, caller: &Caller) -> bool {
         province_on_line(caller, self.payer, self.payee).is_some()
     }

@@ -2,7 +2,9 @@
 
 use super::hold::{ensure_no_open_hold, release_expired};
 use super::insurer::{self, Claimant};
-use super::{RuleResult, Verb, booking, coverage, done, ensure, insures, insures_now, release, retention};
+use super::{
+    RuleResult, TransactionType, booking, coverage, done, ensure, insures, insures_now, release, retention,
+};
 use crate::command::{Caller, Enrolment, Insurance, InsuranceStatus};
 use crate::decision::{Event, Events, Refusal, ReleaseCause};
 use crate::id::{Area, Person};
@@ -27,7 +29,7 @@ pub struct EnrolPerson {
     pub retired: bool,
 }
 
-impl Verb for EnrolPerson {
+impl TransactionType for EnrolPerson {
     fn permits(&self, caller: &Caller) -> bool {
         insures(caller, self.area)
     }
@@ -129,7 +131,7 @@ impl EnrolPerson {
             self.effects_of_change(state, record, areas)
         };
         // Money of an account that is kept outside stays in that book (rules `person-enrolment` and `outside-leaving`).
-        let may_leave_money = || state.is_outside(number) && release::all_end_at_once(state, number);
+        let may_leave_money = || state.is_externally_held(number) && release::all_end_at_once(state, number);
         if effects.leaves_money && !may_leave_money() {
             ensure(may_keep_account_elsewhere(state, record, areas), Refusal::TransferNeeded)?;
             effects.leaves_money = false;

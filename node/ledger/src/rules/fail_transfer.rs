@@ -1,6 +1,6 @@
 //! A transfer to another province has failed.
 
-use super::{RuleResult, Verb, is_agency, transfer};
+use super::{RuleResult, TransactionType, is_agency, transfer};
 use crate::command::Caller;
 use crate::decision::Events;
 use crate::id::CaseId;
@@ -14,7 +14,7 @@ pub struct FailTransfer {
     pub case: CaseId,
 }
 
-impl Verb for FailTransfer {
+impl TransactionType for FailTransfer {
     fn permits(&self, caller: &Caller) -> bool {
         is_agency(caller)
     }

@@ -1,7 +1,7 @@
 //! An id that was wrong is freed for its true owner.
 
 use super::replace_id::may_change;
-use super::{ReplaceId, RuleResult, Verb, ensure, is_agency};
+use super::{ReplaceId, RuleResult, TransactionType, ensure, is_agency};
 use crate::command::Caller;
 use crate::decision::{Event, Events, Refusal};
 use crate::id::{FileNumber, Person};
@@ -22,7 +22,7 @@ pub struct FreeId {
     pub file: FileNumber,
 }
 
-impl Verb for FreeId {
+impl TransactionType for FreeId {
     fn permits(&self, caller: &Caller) -> bool {
         is_agency(caller) || *caller == Caller::National
     }

@@ -2,7 +2,7 @@
 
 use super::fund_quota::fund;
 use super::set_quota::Raise;
-use super::{RuleResult, Verb, application, booking, ensure_none, is_agency};
+use super::{RuleResult, TransactionType, application, booking, ensure_none, is_agency};
 use crate::command::{Caller, Expiry};
 use crate::decision::Refusal;
 use crate::id::{ApplicationId, Reference};
@@ -20,7 +20,7 @@ pub struct FundApplication {
     pub reference: Reference,
 }
 
-impl Verb for FundApplication {
+impl TransactionType for FundApplication {
     fn permits(&self, caller: &Caller) -> bool {
         is_agency(caller)
     }
@@ -30,7 +30,7 @@ impl Verb for FundApplication {
     }
 
     fn level(&self) -> u16 {
-        level::OUTSIDE_ACCOUNTS
+        level::EXTERNAL_ACCOUNTS
     }
 
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {

@@ -1,6 +1,6 @@
 //! A province pays into its prepayment fund (预付金).
 
-use super::{RuleResult, Verb, done, ensure};
+use super::{RuleResult, TransactionType, done, ensure};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::Province;
@@ -17,7 +17,7 @@ pub struct FundPrepayment {
     pub amount: Fen,
 }
 
-impl Verb for FundPrepayment {
+impl TransactionType for FundPrepayment {
     fn permits(&self, caller: &Caller) -> bool {
         *caller == Caller::Province(self.province)
     }

@@ -1,7 +1,9 @@
 //! A province funds a quota without an application.
 
 use super::set_quota::{Raise, why_closed_now};
-use super::{RuleResult, Verb, booking, ensure, ensure_none, import_quota, is_agency, keeps_donor_account};
+use super::{
+    RuleResult, TransactionType, booking, ensure, ensure_none, import_quota, is_agency, keeps_donor_account,
+};
 use crate::command::{Caller, Expiry};
 use crate::decision::{Event, Refusal};
 use crate::id::{ApplicationId, Reference, RelationId};
@@ -28,7 +30,7 @@ pub struct FundQuota {
     pub imported: bool,
 }
 
-impl Verb for FundQuota {
+impl TransactionType for FundQuota {
     fn permits(&self, caller: &Caller) -> bool {
         is_agency(caller)
     }
@@ -38,7 +40,7 @@ impl Verb for FundQuota {
     }
 
     fn level(&self) -> u16 {
-        level::OUTSIDE_ACCOUNTS
+        level::EXTERNAL_ACCOUNTS
     }
 
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {

@@ -1,6 +1,6 @@
 //! The ledger begins.
 
-use super::{RuleResult, Verb, done, ensure};
+use super::{RuleResult, TransactionType, done, ensure};
 use crate::command::{Caller, Policy};
 use crate::decision::{Event, Refusal};
 use crate::level;
@@ -19,7 +19,7 @@ pub struct Genesis {
     pub policy: Policy,
 }
 
-impl Verb for Genesis {
+impl TransactionType for Genesis {
     fn permits(&self, caller: &Caller) -> bool {
         *caller == Caller::National
     }

@@ -77,16 +77,16 @@ pub(crate) fn hint(state: &State, caller: &Caller, call: &Call, refusal: Refusal
             unknown_party(state, call).map(Hint::Unknown)
         }
         (Refusal::NotCovered, Call::Settle(Settle(spend)) | Call::AuthoriseSpend(AuthoriseSpend(spend))) => {
-            let bill = pay::Bill { all_or_nothing: false, ..pay::check_spend(state, spend).ok()? };
+            let bill = pay::Charge { all_or_nothing: false, ..pay::check_spend(state, spend).ok()? };
             missing_hint(state, &bill)
         }
         (Refusal::NotCovered, Call::PayPremium(premium)) => {
-            let bill = pay::Bill { all_or_nothing: false, ..premium.bill(state, caller).ok()? };
+            let bill = pay::Charge { all_or_nothing: false, ..premium.bill(state, caller).ok()? };
             missing_hint(state, &bill)
         }
         (Refusal::NotCovered, Call::ReviseBill(revision)) => missing_hint(
             state,
-            &pay::Bill { all_or_nothing: false, ..revision.new_bill(state, caller).ok()? },
+            &pay::Charge { all_or_nothing: false, ..revision.new_charge(state, caller).ok()? },
         ),
         (Refusal::PremiumDiffers, Call::PayPremium(PayPremium { beneficiary, premium, year, .. })) => {
             let area = state.home_area(state.find_person(*beneficiary)?);
@@ -235,7 +235,7 @@ fn largest_correction(state: &State, call: &Call) -> Option<Fen> {
 }
 
 /// The amount that accounts and quotas cannot pay.
-fn missing_hint(state: &State, bill: &pay::Bill) -> Option<Hint> {
+fn missing_hint(state: &State, bill: &pay::Charge) -> Option<Hint> {
     let pay::Plan { cash, skipped, .. } = pay::plan(state, bill).ok()?;
     Some(Hint::Missing(cash, skipped))
 }
@@ -258,7 +258,7 @@ fn largest_raise(state: &State, relation: RelationId) -> Option<Fen> {
     let floor = state.area_terms(account.area).floor;
     let terms = state.province_terms(donor.area.province());
     let policy_max = terms.raise_max.unwrap_or(state.policy.raise_max);
-    if state.keeps_outside(account.area, state.now) {
+    if state.holds_externally(account.area, state.now) {
         return Some(policy_max); // the balance is not known here
     }
     let free = donor.spendable_balance(state.now).checked_sub(floor).unwrap_or(Fen::ZERO);

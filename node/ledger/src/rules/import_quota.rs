@@ -1,7 +1,9 @@
 //! Quota of the first wallet (医保钱包 1.0) is imported.
 
 use super::quota::{Raised, raise};
-use super::{RuleResult, Verb, done, ensure, ensure_none, is_agency, keeps_donor_account, why_suspended};
+use super::{
+    RuleResult, TransactionType, done, ensure, ensure_none, is_agency, keeps_donor_account, why_suspended,
+};
 use crate::command::{Caller, Expiry};
 use crate::decision::{Event, Refusal};
 use crate::id::RelationId;
@@ -21,7 +23,7 @@ pub struct ImportQuota {
     pub amount: Fen,
 }
 
-impl Verb for ImportQuota {
+impl TransactionType for ImportQuota {
     fn permits(&self, caller: &Caller) -> bool {
         is_agency(caller)
     }
@@ -35,7 +37,7 @@ impl Verb for ImportQuota {
         ensure(!amount.is_zero(), Refusal::AmountZero)?;
         let relation = state.require_relation(id)?;
         let donor = state.relations[relation].donor;
-        let outside = state.is_outside(donor).then_some(Refusal::AccountOutside);
+        let outside = state.is_externally_held(donor).then_some(Refusal::AccountOutside);
         ensure_none(&[outside, check(state, relation, amount).err()])?;
         ensure(amount <= state.persons[donor].spendable_balance(state.now), Refusal::BalanceExceeded)?;
 

@@ -3,7 +3,8 @@
 use super::candidate::Candidate;
 use super::propose_relation::{Parties, activate, check_kinship, open_wallet};
 use super::{
-    ProposeRelation, RuleResult, Verb, ensure, ensure_none, is_agency, is_insurer_of, why_suspended,
+    ProposeRelation, RuleResult, TransactionType, ensure, ensure_none, is_agency, is_insurer_of,
+    why_suspended,
 };
 use crate::command::{Caller, DirectLimits, Kinship};
 use crate::decision::{Event, Events, Refusal};
@@ -30,7 +31,7 @@ pub struct ImportRelation {
     pub direct: Option<DirectLimits>,
 }
 
-impl Verb for ImportRelation {
+impl TransactionType for ImportRelation {
     fn permits(&self, caller: &Caller) -> bool {
         is_agency(caller)
     }

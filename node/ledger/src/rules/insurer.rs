@@ -130,7 +130,7 @@ pub(super) fn continues_as_move(state: &State, person: PersonNo, area: Area) -> 
         Insurance::Employee => {
             state.rule_level() >= level::NEW_JOB_IS_A_MOVE
                 && offices.account == offices.insurance
-                && state.is_outside(person)
+                && state.is_externally_held(person)
         }
         Insurance::Resident => state.rule_level() >= level::RESIDENTS_MOVE,
     };

@@ -35,16 +35,16 @@ pub(crate) fn ensure_keeper(state: &State, caller: &Caller, call: &Call) -> Rule
         })
     };
     let owners = match call {
-        Call::SetQuota(verb) => [donor(verb.relation), None],
-        Call::SetDirectLimits(verb) => [donor(verb.relation), None],
-        Call::AcceptRelation(verb) if awaits_donor_of_direct_aid(verb.relation) => {
-            [donor(verb.relation), None]
+        Call::SetQuota(payload) => [donor(payload.relation), None],
+        Call::SetDirectLimits(payload) => [donor(payload.relation), None],
+        Call::AcceptRelation(payload) if awaits_donor_of_direct_aid(payload.relation) => {
+            [donor(payload.relation), None]
         }
-        Call::ProposeRelation(verb) if verb.direct.is_some() => [insured(verb.donor), None],
-        Call::ImportRelation(verb) if verb.direct.is_some() => [insured(verb.donor), None],
-        Call::ReplaceId(verb) => [with_money(verb.person), with_money(verb.new_id)],
-        Call::FreeId(verb) => [with_money(verb.id), verb.new_id.and_then(with_money)],
-        Call::UndoJoin(verb) => [with_money(verb.person), None],
+        Call::ProposeRelation(payload) if payload.direct.is_some() => [insured(payload.donor), None],
+        Call::ImportRelation(payload) if payload.direct.is_some() => [insured(payload.donor), None],
+        Call::ReplaceId(payload) => [with_money(payload.person), with_money(payload.new_id)],
+        Call::FreeId(payload) => [with_money(payload.id), payload.new_id.and_then(with_money)],
+        Call::UndoJoin(payload) => [with_money(payload.person), None],
         _ => [None, None],
     };
     ensure(
@@ -59,7 +59,7 @@ impl Call {
     pub fn vouches_for_book(&self) -> bool {
         match self {
             Call::FundQuota(_) | Call::FundApplication(_) => true,
-            Call::SetCoverage(verb) => verb.covered,
+            Call::SetCoverage(payload) => payload.covered,
             _ => false,
         }
     }
@@ -68,7 +68,7 @@ impl Call {
     pub fn is_gift(&self) -> bool {
         match self {
             Call::SetQuota(_) => true,
-            Call::ProposeRelation(verb) => verb.direct.is_some(),
+            Call::ProposeRelation(payload) => payload.direct.is_some(),
             _ => false,
         }
     }
@@ -76,8 +76,8 @@ impl Call {
     /// The rule level from which nodes take this request from systems only, and not from staff.
     pub fn needs_system_from(&self, caller: &Caller) -> Option<u16> {
         match self {
-            Call::ReviseBill(verb) if verb.premium.is_some() => Some(level::TARIFFS_BIND),
-            Call::MoveWithinProvince(verb) if *caller == Caller::Agency(verb.to) => {
+            Call::ReviseBill(payload) if payload.premium.is_some() => Some(level::TARIFFS_BIND),
+            Call::MoveWithinProvince(payload) if *caller == Caller::Agency(payload.to) => {
                 Some(level::NEW_JOB_IS_A_MOVE)
             }
             _ => self.vouches_for_book().then_some(level::STAFF_DO_NOT_FUND),

@@ -1,7 +1,7 @@
 //! The suspension of a party is lifted.
 
 use super::suspend::supervises;
-use super::{RuleResult, Verb, done, ensure};
+use super::{RuleResult, TransactionType, done, ensure};
 use crate::command::{Caller, Party};
 use crate::decision::{Event, Refusal};
 use crate::id::FileNumber;
@@ -19,7 +19,7 @@ pub struct LiftSuspension {
     pub file: FileNumber,
 }
 
-impl Verb for LiftSuspension {
+impl TransactionType for LiftSuspension {
     fn permits(&self, caller: &Caller) -> bool {
         matches!(caller, Caller::National | Caller::Province(_))
     }

@@ -1,6 +1,6 @@
 //! A pooling area is merged into another one of its province.
 
-use super::{RuleResult, Verb, done, ensure, ensure_none};
+use super::{RuleResult, TransactionType, done, ensure, ensure_none};
 use crate::command::{Caller, Premium, Tariff};
 use crate::decision::{Event, Refusal};
 use crate::id::{Area, FileNumber};
@@ -24,7 +24,7 @@ pub struct MergeArea {
     pub file: FileNumber,
 }
 
-impl Verb for MergeArea {
+impl TransactionType for MergeArea {
     fn permits(&self, caller: &Caller) -> bool {
         *caller == Caller::National || *caller == Caller::Province(self.area.province())
     }

@@ -1,6 +1,6 @@
 //! An institution moves to another area of its province.
 
-use super::{RuleResult, Verb, done, ensure};
+use super::{RuleResult, TransactionType, done, ensure};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::{Area, FileNumber, Institution};
@@ -20,7 +20,7 @@ pub struct MoveInstitution {
     pub file: FileNumber,
 }
 
-impl Verb for MoveInstitution {
+impl TransactionType for MoveInstitution {
     fn permits(&self, caller: &Caller) -> bool {
         let province = self.area.province();
         *caller == Caller::Province(province) && self.institution.province() == Some(province)

@@ -2,7 +2,9 @@
 //! `move-within-province`).
 
 use super::hold::{ensure_no_open_hold, release_expired};
-use super::{RuleResult, Verb, delayed_return, ensure, ensure_none, insurer, is_agency, is_insurer_of};
+use super::{
+    RuleResult, TransactionType, delayed_return, ensure, ensure_none, insurer, is_agency, is_insurer_of,
+};
 use crate::command::{Caller, Insurance};
 use crate::decision::{Event, Refusal};
 use crate::id::{Area, Person};
@@ -19,7 +21,7 @@ pub struct MoveWithinProvince {
     pub to: Area,
 }
 
-impl Verb for MoveWithinProvince {
+impl TransactionType for MoveWithinProvince {
     fn permits(&self, caller: &Caller) -> bool {
         is_agency(caller)
     }

@@ -3,7 +3,7 @@
 //!
 //! A payment takes four steps. The first two change nothing, and only they can refuse:
 //!
-//! 1. [`check_spend`] checks the patient, the institution and the invoice, and returns a [`Bill`].
+//! 1. [`check_spend`] checks the patient, the institution and the invoice, and returns a [`Charge`].
 //! 2. [`plan`] finds the money, and returns a [`Plan`]. Each donor's part of it is a leg.
 //! 3. [`pay`] takes the money from the account and the quotas.
 //! 4. [`book`] posts the obligations between areas, updates the statistics, and stores the payment.
@@ -28,7 +28,7 @@ use alloc::vec::Vec;
 use smallvec::SmallVec;
 
 /// An amount to be paid.
-pub(crate) struct Bill {
+pub(crate) struct Charge {
     /// The person who is treated or insured.
     pub beneficiary: PersonNo,
     /// The institution, or the premium.
@@ -80,7 +80,7 @@ pub(crate) struct PlannedLeg {
 }
 
 /// Checks that a personal share can be paid at the institution, and returns its bill.
-pub(crate) fn check_spend(state: &State, spend: &Spend) -> RuleResult<Bill> {
+pub(crate) fn check_spend(state: &State, spend: &Spend) -> RuleResult<Charge> {
     let Spend { institution, med_type, amount, .. } = *spend;
     let treated = spend.invoice.as_ref().and_then(|invoice| invoice.treated_on);
 
@@ -93,7 +93,7 @@ pub(crate) fn check_spend(state: &State, spend: &Spend) -> RuleResult<Bill> {
     ensure(state.is_same_person(spend.credential.holder, spend.beneficiary), Refusal::CredentialNotOwn)?;
     invoice::ensure_unpaid(state, spend)?;
 
-    Ok(Bill {
+    Ok(Charge {
         beneficiary,
         payee: Payee::Institution(institution, med_type),
         area: state.effective_area(institution_record.area),
@@ -148,7 +148,7 @@ fn require_patient(state: &State, person: Person, treated: Option<Day>) -> RuleR
 }
 
 /// Finds money for the bill. If there is none, the plan is to pay everything in cash (rule `payment-cash`).
-pub(crate) fn plan(state: &State, bill: &Bill) -> RuleResult<Plan> {
+pub(crate) fn plan(state: &State, bill: &Charge) -> RuleResult<Plan> {
     let own_account = own_account(state, bill);
     let own_first = state.policy.own_account_first && !bill.quota_first;
     let mut plan = Plan {
@@ -198,12 +198,12 @@ pub(super) struct OwnAccount {
     skipped: Option<Refusal>,
 }
 
-pub(super) fn own_account(state: &State, bill: &Bill) -> OwnAccount {
+pub(super) fn own_account(state: &State, bill: &Charge) -> OwnAccount {
     let beneficiary = &state.persons[bill.beneficiary];
     if beneficiary.account.is_none() || !bill.use_own_account {
         return OwnAccount::default();
     }
-    if state.is_outside(bill.beneficiary) {
+    if state.is_externally_held(bill.beneficiary) {
         return OwnAccount { spendable: Fen::ZERO, skipped: Some(Refusal::AccountOutside) };
     }
     if beneficiary.transfer.is_some() {
@@ -230,7 +230,7 @@ type Shortfalls = SmallVec<Shortfall, 4>;
 
 /// Plans the legs, in the beneficiary's order of deduction. Relations that have money but may not pay go to
 /// [`Plan::skipped`]. If the payee's area is closed, these are all donors of other provinces.
-fn plan_legs(state: &State, bill: &Bill, plan: &mut Plan, remaining: &mut Fen) -> Shortfalls {
+fn plan_legs(state: &State, bill: &Charge, plan: &mut Plan, remaining: &mut Fen) -> Shortfalls {
     let home = state.home_area(bill.beneficiary);
     let mut shortfalls = Shortfalls::new();
     for &relation in &state.persons[bill.beneficiary].donors {
@@ -336,7 +336,7 @@ pub(super) fn why_cannot_pay(state: &State, relation: &RelationRecord) -> Option
     if let Some(refusal) = donor.why_cannot_pay() {
         return Some(refusal);
     }
-    if state.is_outside(relation.donor) {
+    if state.is_externally_held(relation.donor) {
         return Some(Refusal::AccountOutside);
     }
     if !state.allows_direct(donor, &state.persons[relation.beneficiary]) {
@@ -347,7 +347,7 @@ pub(super) fn why_cannot_pay(state: &State, relation: &RelationRecord) -> Option
 
 /// True if a quota may pay this bill under the terms of the beneficiary's `home`. Inside one province,
 /// quotas pay at every institution (rules `payment-quota-terms` and `premium-payment`).
-fn terms_allow(state: &State, bill: &Bill, home: Area, donor: Area) -> bool {
+fn terms_allow(state: &State, bill: &Charge, home: Area, donor: Area) -> bool {
     let terms = state.area_terms(home);
     let province = home.province();
     match bill.payee {
@@ -428,7 +428,7 @@ pub(super) fn hold_legs(state: &mut State, parts: &[PlannedLeg]) -> (Vec<HeldLeg
 }
 
 /// Takes the planned money and books the payment.
-pub(super) fn pay(state: &mut State, bill: Bill, plan: Plan) -> Event {
+pub(super) fn pay(state: &mut State, bill: Charge, plan: Plan) -> Event {
     let Plan { own, own_area, own_first, parts, cash, skipped, own_skipped } = plan;
     let beneficiary = &state.persons[bill.beneficiary];
     let insurance = beneficiary.insurance;

@@ -1,7 +1,7 @@
 //! A line of a closed month is paid (清算).
 
 use super::confirm_clearing::require_line;
-use super::{RuleResult, Verb, done, ensure};
+use super::{RuleResult, TransactionType, done, ensure};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::Area;
@@ -25,7 +25,7 @@ pub struct PayClearing {
     pub amount: Fen,
 }
 
-impl Verb for PayClearing {
+impl TransactionType for PayClearing {
     fn permits(&self, caller: &Caller) -> bool {
         *caller == Caller::Province(self.payer.province())
     }

@@ -1,7 +1,7 @@
 //! A yearly premium is paid, once for each person, kind and year.
 
-use super::pay::{self, Bill};
-use super::{RuleResult, Verb, acts_for, done, ensure, is_agency};
+use super::pay::{self, Charge};
+use super::{RuleResult, TransactionType, acts_for, done, ensure, is_agency};
 use crate::command::{Caller, Insurance, Invoice, Premium, Tariff};
 use crate::decision::Refusal;
 use crate::id::{Area, Person};
@@ -37,7 +37,7 @@ pub struct PayPremium {
     pub invoice: Option<Box<Invoice>>,
 }
 
-impl Verb for PayPremium {
+impl TransactionType for PayPremium {
     fn permits(&self, caller: &Caller) -> bool {
         *caller == Caller::Person(self.beneficiary)
     }
@@ -79,7 +79,7 @@ impl PayPremium {
     }
 
     /// Checks that the caller can pay the premium, and returns its bill.
-    pub(super) fn bill(&self, state: &State, caller: &Caller) -> RuleResult<Bill> {
+    pub(super) fn bill(&self, state: &State, caller: &Caller) -> RuleResult<Charge> {
         let &PayPremium { premium, year, amount, .. } = self;
         ensure(!amount.is_zero(), Refusal::AmountZero)?;
         let beneficiary = pay::require_spender(state, self.beneficiary)?;
@@ -113,7 +113,7 @@ impl PayPremium {
         let only_relation = self.relation_of(state, caller);
         let must_cover =
             is_from_app || only_relation.is_some() && state.rule_level() >= level::DONOR_PAYS_WHOLE_PREMIUM;
-        Ok(Bill {
+        Ok(Charge {
             beneficiary,
             payee: Payee::Premium(premium, year),
             area,

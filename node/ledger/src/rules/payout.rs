@@ -1,6 +1,6 @@
 //! A balance is paid out to a bank account. Money becomes cash in no other way (rule `account-payout`).
 
-use super::{RuleResult, Verb, done, ensure, ensure_money_may_leave, is_agency, keeps_account_of};
+use super::{RuleResult, TransactionType, done, ensure, ensure_money_may_leave, is_agency, keeps_account_of};
 use crate::command::{Caller, Insurance, InsuranceStatus, PayoutReason, Termination};
 use crate::decision::{Event, Refusal};
 use crate::id::Person;
@@ -20,7 +20,7 @@ pub struct Payout {
     pub amount: Option<Fen>,
 }
 
-impl Verb for Payout {
+impl TransactionType for Payout {
     fn permits(&self, caller: &Caller) -> bool {
         is_agency(caller)
     }
@@ -39,7 +39,7 @@ impl Verb for Payout {
         ensure(is_estate || record.status != InsuranceStatus::Frozen, Refusal::AccountFrozen)?;
         ensure(record.account.is_some(), Refusal::AccountMissing)?;
         let available = record.removable_balance(state.now);
-        ensure(!state.is_outside(person), Refusal::AccountOutside)?;
+        ensure(!state.is_externally_held(person), Refusal::AccountOutside)?;
         ensure(is_allowed(record, reason), Refusal::PayoutNotAllowed)?;
         let amount = amount.unwrap_or(available);
         let fits = if is_estate { amount == available } else { amount <= available };

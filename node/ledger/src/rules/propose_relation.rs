@@ -1,7 +1,9 @@
 //! A relation (共济关系) between a donor and a beneficiary is proposed.
 
 use super::candidate::{Candidate, enrol_provisionally};
-use super::{RuleResult, Verb, acts_for, changeover, ensure, ensure_none, insures_now, is_agency, release};
+use super::{
+    RuleResult, TransactionType, acts_for, changeover, ensure, ensure_none, insures_now, is_agency, release,
+};
 use crate::codec;
 use crate::command::{Caller, DirectLimits, Enrolment, Insurance, Kinship, KinshipScope};
 use crate::decision::{Event, Events, Refusal, ReleaseCause};
@@ -41,7 +43,7 @@ pub struct ProposeRelation {
     pub beneficiary_enrolment: Option<Enrolment>,
 }
 
-impl Verb for ProposeRelation {
+impl TransactionType for ProposeRelation {
     fn permits(&self, caller: &Caller) -> bool {
         *caller == Caller::Person(self.donor) || *caller == Caller::Person(self.beneficiary)
     }

@@ -1,7 +1,7 @@
 //! The payer's province asks to take back a payment of a clearing line.
 
 use super::confirm_clearing::require_line;
-use super::{RuleResult, Verb, done, ensure};
+use super::{RuleResult, TransactionType, done, ensure};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::{Area, FileNumber};
@@ -28,7 +28,7 @@ pub struct RecallClearing {
     pub file: FileNumber,
 }
 
-impl Verb for RecallClearing {
+impl TransactionType for RecallClearing {
     fn permits(&self, caller: &Caller) -> bool {
         *caller == Caller::Province(self.payer.province())
     }

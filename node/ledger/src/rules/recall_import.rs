@@ -1,6 +1,6 @@
 //! Quota that was imported or funded by mistake is taken back.
 
-use super::{RuleResult, Verb, ensure, is_agency, keeps_donor_account, retention};
+use super::{RuleResult, TransactionType, ensure, is_agency, keeps_donor_account, retention};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::{FileNumber, RelationId};
@@ -22,7 +22,7 @@ pub struct RecallImport {
     pub file: FileNumber,
 }
 
-impl Verb for RecallImport {
+impl TransactionType for RecallImport {
     fn permits(&self, caller: &Caller) -> bool {
         is_agency(caller)
     }

@@ -1,6 +1,6 @@
 //! A province takes back money that it has put into its prepayment fund.
 
-use super::{RuleResult, Verb, done, ensure};
+use super::{RuleResult, TransactionType, done, ensure};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::{FileNumber, Province};
@@ -23,7 +23,7 @@ pub struct RecallPrepayment {
     pub file: FileNumber,
 }
 
-impl Verb for RecallPrepayment {
+impl TransactionType for RecallPrepayment {
     fn permits(&self, caller: &Caller) -> bool {
         *caller == Caller::Province(self.province)
     }

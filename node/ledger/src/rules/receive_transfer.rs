@@ -1,6 +1,6 @@
 //! The new agency has received the balance of a transfer.
 
-use super::{RuleResult, Verb, coverage, insures_now, is_agency, transfer};
+use super::{RuleResult, TransactionType, coverage, insures_now, is_agency, transfer};
 use crate::command::Caller;
 use crate::decision::Event;
 use crate::id::CaseId;
@@ -15,7 +15,7 @@ pub struct ReceiveTransfer {
     pub case: CaseId,
 }
 
-impl Verb for ReceiveTransfer {
+impl TransactionType for ReceiveTransfer {
     fn permits(&self, caller: &Caller) -> bool {
         is_agency(caller)
     }

@@ -1,7 +1,7 @@
 //! The payee's agency takes a payment back (追回).
 
 use super::refunding::{RefundKind, RefundWindow, refund_as};
-use super::{RuleResult, Verb, ensure, insures_now, is_agency, retention};
+use super::{RuleResult, TransactionType, ensure, insures_now, is_agency, retention};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::{FileNumber, PaymentId};
@@ -24,7 +24,7 @@ pub struct Recover {
     pub file: FileNumber,
 }
 
-impl Verb for Recover {
+impl TransactionType for Recover {
     fn permits(&self, caller: &Caller) -> bool {
         is_agency(caller)
     }

@@ -1,6 +1,6 @@
 //! The donor reduces a quota.
 
-use super::{RuleResult, Verb, acts_for_party, done, ensure, is_agency, retention};
+use super::{RuleResult, TransactionType, acts_for_party, done, ensure, is_agency, retention};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::RelationId;
@@ -18,7 +18,7 @@ pub struct ReduceQuota {
     pub amount: Fen,
 }
 
-impl Verb for ReduceQuota {
+impl TransactionType for ReduceQuota {
     fn permits(&self, caller: &Caller) -> bool {
         matches!(caller, Caller::Person(_))
     }

@@ -1,7 +1,7 @@
 //! A payment is refunded, in part or in full (退费). `refunding` divides and books the refund.
 
 use super::refunding::{RefundWindow, refund_payment};
-use super::{RuleResult, Verb, debt, ensure, owns_hold_or_payment, retention};
+use super::{RuleResult, TransactionType, debt, ensure, owns_hold_or_payment, retention};
 use crate::command::{Caller, InsuranceStatus};
 use crate::decision::{Event, Events, Refusal};
 use crate::id::PaymentId;
@@ -21,7 +21,7 @@ pub struct Refund {
     pub amount: Option<Fen>,
 }
 
-impl Verb for Refund {
+impl TransactionType for Refund {
     fn permits(&self, caller: &Caller) -> bool {
         matches!(caller, Caller::Institution(_) | Caller::Person(_))
     }

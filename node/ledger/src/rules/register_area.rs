@@ -1,6 +1,6 @@
 //! A pooling area joins the scheme.
 
-use super::{RuleResult, Verb, done, ensure};
+use super::{RuleResult, TransactionType, done, ensure};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::Area;
@@ -14,7 +14,7 @@ pub struct RegisterArea {
     pub area: Area,
 }
 
-impl Verb for RegisterArea {
+impl TransactionType for RegisterArea {
     fn permits(&self, caller: &Caller) -> bool {
         *caller == Caller::National
     }

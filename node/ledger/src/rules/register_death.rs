@@ -1,6 +1,6 @@
 //! The death of a person is registered.
 
-use super::{RuleResult, Verb, ensure, is_agency, is_insurer_of, release, transfer};
+use super::{RuleResult, TransactionType, ensure, is_agency, is_insurer_of, release, transfer};
 use crate::command::{Caller, InsuranceStatus};
 use crate::decision::{Event, Events, Refusal, ReleaseCause};
 use crate::id::Person;
@@ -16,7 +16,7 @@ pub struct RegisterDeath {
     pub person: Person,
 }
 
-impl Verb for RegisterDeath {
+impl TransactionType for RegisterDeath {
     fn permits(&self, caller: &Caller) -> bool {
         is_agency(caller)
     }

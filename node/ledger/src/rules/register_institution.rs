@@ -1,7 +1,7 @@
 //! An institution is designated (定点).
 
 use super::replace_institution::end_succession;
-use super::{RuleResult, Verb, done, ensure};
+use super::{RuleResult, TransactionType, done, ensure};
 use crate::command::{Caller, InstitutionKind};
 use crate::decision::{Event, Refusal};
 use crate::id::{Area, Institution};
@@ -24,7 +24,7 @@ pub struct RegisterInstitution {
     pub wallet_open: bool,
 }
 
-impl Verb for RegisterInstitution {
+impl TransactionType for RegisterInstitution {
     fn permits(&self, caller: &Caller) -> bool {
         let province = self.area.province();
         *caller == Caller::Province(province) && self.institution.province() == Some(province)

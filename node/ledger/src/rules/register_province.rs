@@ -1,6 +1,6 @@
 //! A province joins the scheme, or changes its scope of relatives.
 
-use super::{RuleResult, Verb, done, ensure};
+use super::{RuleResult, TransactionType, done, ensure};
 use crate::command::{Caller, KinshipScope};
 use crate::decision::{Event, Refusal};
 use crate::id::Province;
@@ -21,7 +21,7 @@ pub struct RegisterProvince {
     pub effective: Option<Stamp>,
 }
 
-impl Verb for RegisterProvince {
+impl TransactionType for RegisterProvince {
     fn permits(&self, caller: &Caller) -> bool {
         *caller == Caller::National
     }

@@ -1,7 +1,7 @@
 //! A party ends a relation.
 
 use super::release::{self, is_party};
-use super::{RuleResult, Verb, acts_for, acts_for_party, ensure, is_agency};
+use super::{RuleResult, TransactionType, acts_for, acts_for_party, ensure, is_agency};
 use crate::command::Caller;
 use crate::decision::{Events, Refusal, ReleaseCause};
 use crate::id::RelationId;
@@ -16,7 +16,7 @@ pub struct ReleaseRelation {
     pub relation: RelationId,
 }
 
-impl Verb for ReleaseRelation {
+impl TransactionType for ReleaseRelation {
     fn permits(&self, caller: &Caller) -> bool {
         matches!(caller, Caller::Person(_))
     }

@@ -1,7 +1,7 @@
 //! A person gets a new id, or two ids of one person are joined.
 
 use super::hold::{ensure_no_open_hold, release_expired};
-use super::{RuleResult, Verb, coverage, ensure, is_agency, is_insurer_of, release};
+use super::{RuleResult, TransactionType, coverage, ensure, is_agency, is_insurer_of, release};
 use crate::command::{Caller, InsuranceStatus};
 use crate::decision::{Event, Events, Refusal, ReleaseCause};
 use crate::id::{FileNumber, Person};
@@ -28,7 +28,7 @@ pub struct ReplaceId {
     pub file: FileNumber,
 }
 
-impl Verb for ReplaceId {
+impl TransactionType for ReplaceId {
     fn permits(&self, caller: &Caller) -> bool {
         is_agency(caller) || *caller == Caller::National
     }

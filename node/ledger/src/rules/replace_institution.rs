@@ -1,6 +1,6 @@
 //! The code of an institution gets a successor.
 
-use super::{RuleResult, Verb, done, ensure};
+use super::{RuleResult, TransactionType, done, ensure};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::{FileNumber, Institution};
@@ -23,7 +23,7 @@ pub struct ReplaceInstitution {
     pub file: FileNumber,
 }
 
-impl Verb for ReplaceInstitution {
+impl TransactionType for ReplaceInstitution {
     fn permits(&self, caller: &Caller) -> bool {
         [self.institution, self.successor]
             .iter()

@@ -1,6 +1,6 @@
 //! A province says that it has entered again what a restore has lost.
 
-use super::{RuleResult, Verb};
+use super::{RuleResult, TransactionType};
 use crate::command::Caller;
 use crate::decision::{Events, Refusal};
 use crate::id::Province;
@@ -18,7 +18,7 @@ pub struct ReportCaughtUp {
     pub withdrawn: bool,
 }
 
-impl Verb for ReportCaughtUp {
+impl TransactionType for ReportCaughtUp {
     fn permits(&self, caller: &Caller) -> bool {
         matches!(caller, Caller::National | Caller::Institution(_))
             || *caller == Caller::Province(self.province)

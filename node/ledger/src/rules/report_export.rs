@@ -1,6 +1,6 @@
 //! An office says that it has loaded or compared an export, or has failed to.
 
-use super::{RuleResult, Verb, ensure, is_agency};
+use super::{RuleResult, TransactionType, ensure, is_agency};
 use crate::command::{Caller, ExportTable};
 use crate::decision::{Events, Refusal};
 use crate::id::FileDigest;
@@ -27,7 +27,7 @@ pub struct ReportExport {
     pub failed: Option<bool>,
 }
 
-impl Verb for ReportExport {
+impl TransactionType for ReportExport {
     fn permits(&self, caller: &Caller) -> bool {
         is_agency(caller)
     }

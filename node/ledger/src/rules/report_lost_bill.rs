@@ -1,6 +1,6 @@
 //! An institution says that its till has aid on a bill which a restore has lost.
 
-use super::{RuleResult, Verb, ensure};
+use super::{RuleResult, TransactionType, ensure};
 use crate::command::Caller;
 use crate::decision::{Events, Refusal};
 use crate::id::Reference;
@@ -16,7 +16,7 @@ pub struct ReportLostBill {
     pub bill: Reference,
 }
 
-impl Verb for ReportLostBill {
+impl TransactionType for ReportLostBill {
     fn permits(&self, caller: &Caller) -> bool {
         matches!(caller, Caller::Institution(_))
     }

@@ -1,6 +1,6 @@
 //! A program says that it has repeated what a restore has lost of its work.
 
-use super::{RuleResult, Verb, ensure, is_agency};
+use super::{RuleResult, TransactionType, ensure, is_agency};
 use crate::command::Caller;
 use crate::decision::{Events, Refusal};
 use crate::id::Reference;
@@ -18,7 +18,7 @@ pub struct ReportRepeated {
     pub restored_at: Option<Stamp>,
 }
 
-impl Verb for ReportRepeated {
+impl TransactionType for ReportRepeated {
     fn permits(&self, caller: &Caller) -> bool {
         is_agency(caller)
     }

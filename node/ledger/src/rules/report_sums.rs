@@ -1,6 +1,6 @@
 //! A gateway says whether the sums of an institution's till agree with the platform's.
 
-use super::{RuleResult, Verb, ensure};
+use super::{RuleResult, TransactionType, ensure};
 use crate::command::Caller;
 use crate::decision::{Events, Refusal};
 use crate::id::Reference;
@@ -25,7 +25,7 @@ pub struct ReportSums {
     pub agree: bool,
 }
 
-impl Verb for ReportSums {
+impl TransactionType for ReportSums {
     fn permits(&self, caller: &Caller) -> bool {
         matches!(caller, Caller::Institution(_))
     }

@@ -24,7 +24,7 @@ pub(super) fn begin_for_request(state: &mut State) {
     let remembered =
         state.now.max(Stamp(state.request.time_ms())).plus_ms(state.policy.request_window_ms + 1);
     let until = remembered.min(state.now.plus_ms(MAX_RETENTION_MS));
-    begin(state, until, State::is_outside);
+    begin(state, until, State::is_externally_held);
 }
 
 /// Retains the refund that a cancellation or a revision has made in this transaction.
@@ -138,7 +138,10 @@ pub(super) fn follow_release(state: &mut State, relation: RelationNo, released: 
 /// The part of a released quota that a province's book must keep frozen, given the `amount` that is retained.
 pub(super) fn still_frozen(state: &State, relation: RelationNo, amount: Fen) -> Option<Box<Retained>> {
     let donor = state.relations[relation].donor;
-    if state.rule_level() < level::RELEASE_NAMES_RETAINED || amount.is_zero() || !state.is_outside(donor) {
+    if state.rule_level() < level::RELEASE_NAMES_RETAINED
+        || amount.is_zero()
+        || !state.is_externally_held(donor)
+    {
         return None;
     }
     let retentions = state.persons[donor].retentions(state.now);
@@ -199,7 +202,7 @@ pub(super) fn end_due(state: &mut State, events: &mut Events) {
             retentions.retain(|retention| retention.is_in_force(now))
         });
         let amount = state.persons[person].removable_balance(now);
-        if !amount.is_zero() && state.is_outside(person) {
+        if !amount.is_zero() && state.is_externally_held(person) {
             events.push(Event::RetentionEnded { person: state.current_id(person), amount });
         }
     }

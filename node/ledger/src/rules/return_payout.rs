@@ -1,6 +1,6 @@
 //! Money that was paid out comes back, for example from the bank.
 
-use super::{RuleResult, Verb, done, ensure, is_agency, keeps_account_of};
+use super::{RuleResult, TransactionType, done, ensure, is_agency, keeps_account_of};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::{FileNumber, Person};
@@ -21,7 +21,7 @@ pub struct ReturnPayout {
     pub file: FileNumber,
 }
 
-impl Verb for ReturnPayout {
+impl TransactionType for ReturnPayout {
     fn permits(&self, caller: &Caller) -> bool {
         is_agency(caller)
     }
@@ -40,7 +40,7 @@ impl Verb for ReturnPayout {
         let person = state.require_person(id)?;
         ensure(state.persons[person].transfer.is_none(), Refusal::CaseOpen)?;
         let paid_out = state.persons[person].account.ok_or(Refusal::AccountMissing)?.paid_out;
-        ensure(!state.is_outside(person), Refusal::AccountOutside)?;
+        ensure(!state.is_externally_held(person), Refusal::AccountOutside)?;
         ensure(amount <= paid_out, Refusal::CorrectionTooLarge)?;
 
         // From here on it must succeed.

@@ -4,7 +4,7 @@ use super::hold::resolve;
 use super::refund::ensure_insured_may_refund;
 use super::refunding::{RefundWindow, refund_payment};
 use super::undo_refund::{Undoing, undo_refund};
-use super::{RuleResult, Verb, debt, done, ensure, invoice, retention};
+use super::{RuleResult, TransactionType, debt, done, ensure, invoice, retention};
 use crate::command::Caller;
 use crate::decision::{Event, Events, Original, Outcome, Refusal};
 use crate::id::{HoldId, PaymentId, RefundId, RequestId};
@@ -26,7 +26,7 @@ pub struct Reverse {
     pub original: RequestId,
 }
 
-impl Verb for Reverse {
+impl TransactionType for Reverse {
     fn permits(&self, caller: &Caller) -> bool {
         !matches!(caller, Caller::Auditor | Caller::Node)
     }

@@ -2,7 +2,7 @@
 
 use super::refunding::RefundWindow;
 use super::reverse::reverse_payment;
-use super::{RuleResult, Verb, ensure};
+use super::{RuleResult, TransactionType, ensure};
 use crate::command::Caller;
 use crate::decision::{Event, Original, Refusal};
 use crate::id::{Reference, RequestId};
@@ -22,7 +22,7 @@ pub struct ReversePayment {
     pub reference: Reference,
 }
 
-impl Verb for ReversePayment {
+impl TransactionType for ReversePayment {
     fn permits(&self, caller: &Caller) -> bool {
         matches!(caller, Caller::Institution(_))
     }

@@ -4,11 +4,13 @@
 //! one payment at most that is not refunded in full.
 
 use super::insurer::Present;
-use super::pay::{self, Bill, Plan};
+use super::pay::{self, Charge, Plan};
 use super::premium_bill::PremiumClaim;
 use super::refunding::{RefundWindow, refund_payment};
 use super::undo_refund::{Undoing, undo_refund};
-use super::{RuleResult, Verb, debt, done, ensure, invoice, is_payee_blocked, pay_premium, retention};
+use super::{
+    RuleResult, TransactionType, debt, done, ensure, invoice, is_payee_blocked, pay_premium, retention,
+};
 use crate::command::{
     Caller, Credential, CredentialKind, InstitutionKind, Insurance, Invoice, Premium, Spend,
 };
@@ -47,7 +49,7 @@ pub struct ReviseBill {
     pub fund: Option<Fen>,
 }
 
-impl Verb for ReviseBill {
+impl TransactionType for ReviseBill {
     fn permits(&self, caller: &Caller) -> bool {
         self.issuer(caller).is_some()
     }
@@ -177,7 +179,7 @@ impl ReviseBill {
             return Ok(undone);
         }
 
-        let bill = self.new_bill(state, caller)?;
+        let bill = self.new_charge(state, caller)?;
         let plan = pay::plan(state, &bill)?;
         let mut events = Events::new();
         if let Some(replaced) = bill.replaces {
@@ -198,7 +200,7 @@ impl ReviseBill {
     }
 
     /// Notes why the plan of a payment has no more aid than the bill has.
-    fn note_shortfall(&self, state: &mut State, caller: &Caller, bill: &Bill, plan: Plan) {
+    fn note_shortfall(&self, state: &mut State, caller: &Caller, bill: &Charge, plan: Plan) {
         let Some(issuer) = self.issuer(caller).filter(|_| state.rule_level() >= level::REVISION_REASONS)
         else {
             return;
@@ -219,14 +221,14 @@ impl ReviseBill {
     }
 
     /// Checks that the amount, less recoveries, can be paid anew, and returns its bill.
-    pub(super) fn new_bill(&self, state: &State, caller: &Caller) -> RuleResult<Bill> {
+    pub(super) fn new_charge(&self, state: &State, caller: &Caller) -> RuleResult<Charge> {
         let standing = state.bill_aid(self.issuer(caller).ok_or(Refusal::NotPermitted)?, self.bill);
         let replaces = standing.last.filter(|last| !state.payments[*last].unrefunded().is_zero());
         let bill = match *caller {
             Caller::Institution(institution) => self.personal_share(state, institution)?,
-            _ => self.premium_bill(state, caller)?,
+            _ => self.premium_charge(state, caller)?,
         };
-        Ok(Bill {
+        Ok(Charge {
             amount: standing.net_of(self.amount),
             invoice: Some(Box::new(self.invoice())),
             replaces,
@@ -248,7 +250,7 @@ impl ReviseBill {
         })
     }
 
-    fn personal_share(&self, state: &State, institution: Institution) -> RuleResult<Bill> {
+    fn personal_share(&self, state: &State, institution: Institution) -> RuleResult<Charge> {
         let kind =
             state.institutions.get(institution).map_or(InstitutionKind::Hospital, |record| record.kind);
         let spend = Spend {
@@ -267,7 +269,7 @@ impl ReviseBill {
     }
 
     /// The insurer knows the area better than a binding did.
-    fn premium_bill(&self, state: &State, caller: &Caller) -> RuleResult<Bill> {
+    fn premium_charge(&self, state: &State, caller: &Caller) -> RuleResult<Charge> {
         let beneficiary = pay::require_spender(state, self.beneficiary)?;
         let claim = self.premium_claim(state, caller).ok_or(Refusal::NotPermitted)?;
         let PremiumClaim { area, premium, year, amount, .. } = claim;
@@ -282,7 +284,7 @@ impl ReviseBill {
         let insures = home == area || person.is_provisional() && home.province() == area.province();
         ensure(insures || is_waiting, Refusal::PremiumNotEligible)?;
         claim.check_new(state)?;
-        Ok(Bill {
+        Ok(Charge {
             beneficiary,
             payee: Payee::Premium(premium, year),
             area,

@@ -1,6 +1,6 @@
 //! A death that was registered by mistake is revoked.
 
-use super::{RuleResult, Verb, done, ensure, is_insurer_of};
+use super::{RuleResult, TransactionType, done, ensure, is_insurer_of};
 use crate::command::{Caller, InsuranceStatus};
 use crate::decision::{Event, Refusal};
 use crate::id::{FileNumber, Person};
@@ -18,7 +18,7 @@ pub struct RevokeDeath {
     pub file: FileNumber,
 }
 
-impl Verb for RevokeDeath {
+impl TransactionType for RevokeDeath {
     fn permits(&self, caller: &Caller) -> bool {
         matches!(caller, Caller::Province(_))
     }

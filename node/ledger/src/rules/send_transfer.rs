@@ -1,7 +1,8 @@
 //! The old agency sends the balance of a transfer.
 
 use super::{
-    RuleResult, Verb, booking, ensure, ensure_money_may_leave, insures_now, is_agency, retention, transfer,
+    RuleResult, TransactionType, booking, ensure, ensure_money_may_leave, insures_now, is_agency, retention,
+    transfer,
 };
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
@@ -17,7 +18,7 @@ pub struct SendTransfer {
     pub case: CaseId,
 }
 
-impl Verb for SendTransfer {
+impl TransactionType for SendTransfer {
     fn permits(&self, caller: &Caller) -> bool {
         is_agency(caller)
     }

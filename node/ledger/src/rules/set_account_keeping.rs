@@ -1,6 +1,6 @@
 //! A province sets whether its accounts are kept in the ledger or outside, in its own book.
 
-use super::{RuleResult, Verb, done, ensure};
+use super::{RuleResult, TransactionType, done, ensure};
 use crate::command::{Caller, Keeping};
 use crate::decision::{Event, Refusal};
 use crate::id::Province;
@@ -28,13 +28,13 @@ pub struct SetAccountKeeping {
     pub application_seconds: Option<u32>,
 }
 
-impl Verb for SetAccountKeeping {
+impl TransactionType for SetAccountKeeping {
     fn permits(&self, caller: &Caller) -> bool {
         *caller == Caller::National || *caller == Caller::Province(self.province)
     }
 
     fn level(&self) -> u16 {
-        level::OUTSIDE_ACCOUNTS
+        level::EXTERNAL_ACCOUNTS
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {

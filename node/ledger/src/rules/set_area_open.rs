@@ -1,6 +1,6 @@
 //! An area opens for cross-province aid.
 
-use super::{RuleResult, Verb, done, ensure, require_unmerged_area};
+use super::{RuleResult, TransactionType, done, ensure, require_unmerged_area};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::Area;
@@ -22,7 +22,7 @@ pub struct SetAreaOpen {
     pub until: Option<Stamp>,
 }
 
-impl Verb for SetAreaOpen {
+impl TransactionType for SetAreaOpen {
     fn permits(&self, caller: &Caller) -> bool {
         *caller == Caller::National
     }

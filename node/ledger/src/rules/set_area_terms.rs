@@ -1,6 +1,6 @@
 //! The terms of an area change.
 
-use super::{RuleResult, Verb, done, ensure, require_unmerged_area};
+use super::{RuleResult, TransactionType, done, ensure, require_unmerged_area};
 use crate::command::{AreaTerms, Caller};
 use crate::decision::{Event, Refusal};
 use crate::id::Area;
@@ -20,7 +20,7 @@ pub struct SetAreaTerms {
     pub terms: AreaTerms,
 }
 
-impl Verb for SetAreaTerms {
+impl TransactionType for SetAreaTerms {
     fn permits(&self, caller: &Caller) -> bool {
         *caller == Caller::National || *caller == Caller::Province(self.area.province())
     }

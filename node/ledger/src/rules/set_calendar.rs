@@ -1,6 +1,6 @@
 //! The nation publishes the holidays of a year.
 
-use super::{RuleResult, Verb, done, ensure};
+use super::{RuleResult, TransactionType, done, ensure};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::level;
@@ -22,7 +22,7 @@ pub struct SetCalendar {
     pub workdays: Vec<Day>,
 }
 
-impl Verb for SetCalendar {
+impl TransactionType for SetCalendar {
     fn permits(&self, caller: &Caller) -> bool {
         *caller == Caller::National
     }

@@ -1,6 +1,6 @@
 //! A province says whether its book covers the quotas of an account.
 
-use super::{RuleResult, Verb, done, ensure, is_agency, keeps_account_of};
+use super::{RuleResult, TransactionType, done, ensure, is_agency, keeps_account_of};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::Person;
@@ -18,7 +18,7 @@ pub struct SetCoverage {
     pub covered: bool,
 }
 
-impl Verb for SetCoverage {
+impl TransactionType for SetCoverage {
     fn permits(&self, caller: &Caller) -> bool {
         is_agency(caller)
     }
@@ -38,7 +38,7 @@ impl Verb for SetCoverage {
         let was_covered = record.life().uncovered.is_none();
         ensure(covered != was_covered, Refusal::StatusUnchanged)?;
         ensure(record.account.is_some(), Refusal::AccountMissing)?;
-        ensure(state.is_outside(person), Refusal::AccountInside)?;
+        ensure(state.is_externally_held(person), Refusal::AccountInside)?;
 
         // From here on the setting must succeed.
         let uncovered = (!covered).then_some(state.position);

@@ -1,6 +1,8 @@
 //! The donor sets the limits of direct aid.
 
-use super::{RuleResult, Verb, acts_for_party, done, ensure, ensure_none, is_agency, why_suspended};
+use super::{
+    RuleResult, TransactionType, acts_for_party, done, ensure, ensure_none, is_agency, why_suspended,
+};
 use crate::command::{Caller, DirectLimits};
 use crate::decision::{Event, Refusal};
 use crate::id::RelationId;
@@ -20,7 +22,7 @@ pub struct SetDirectLimits {
     pub limits: DirectLimits,
 }
 
-impl Verb for SetDirectLimits {
+impl TransactionType for SetDirectLimits {
     fn permits(&self, caller: &Caller) -> bool {
         matches!(caller, Caller::Person(_))
     }

@@ -1,6 +1,6 @@
 //! The agency sets the status of a person's insurance.
 
-use super::{RuleResult, Verb, done, ensure, insurer, is_agency, is_insurer_of};
+use super::{RuleResult, TransactionType, done, ensure, insurer, is_agency, is_insurer_of};
 use crate::command::{Caller, InsuranceStatus};
 use crate::decision::{Event, Refusal};
 use crate::id::Person;
@@ -16,7 +16,7 @@ pub struct SetInsuranceStatus {
     pub status: InsuranceStatus,
 }
 
-impl Verb for SetInsuranceStatus {
+impl TransactionType for SetInsuranceStatus {
     fn permits(&self, caller: &Caller) -> bool {
         !matches!(self.status, InsuranceStatus::Terminated | InsuranceStatus::Deceased) && is_agency(caller)
     }

@@ -1,6 +1,6 @@
 //! The national agency records which pseudonymisation keys are in use.
 
-use super::{RuleResult, Verb, ensure};
+use super::{RuleResult, TransactionType, ensure};
 use crate::command::Caller;
 use crate::decision::{Events, Refusal};
 use crate::id::KeyFingerprint;
@@ -17,7 +17,7 @@ pub struct SetPersonKeys {
     pub fingerprints: Vec<KeyFingerprint>,
 }
 
-impl Verb for SetPersonKeys {
+impl TransactionType for SetPersonKeys {
     fn permits(&self, caller: &Caller) -> bool {
         *caller == Caller::National
     }

@@ -1,6 +1,6 @@
 //! The parameters of the scheme change.
 
-use super::{RuleResult, Verb, done, ensure};
+use super::{RuleResult, TransactionType, done, ensure};
 use crate::command::{Caller, Policy};
 use crate::decision::{Event, Refusal};
 use crate::limits::MAX_POLICIES;
@@ -17,7 +17,7 @@ pub struct SetPolicy {
     pub policy: Policy,
 }
 
-impl Verb for SetPolicy {
+impl TransactionType for SetPolicy {
     fn permits(&self, caller: &Caller) -> bool {
         *caller == Caller::National
     }

@@ -1,6 +1,6 @@
 //! The beneficiary sets the order in which donors pay.
 
-use super::{RuleResult, Verb, acts_for, done, ensure, is_agency};
+use super::{RuleResult, TransactionType, acts_for, done, ensure, is_agency};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::{Person, RelationId};
@@ -21,7 +21,7 @@ pub struct SetPriority {
     pub order: Vec<RelationId>,
 }
 
-impl Verb for SetPriority {
+impl TransactionType for SetPriority {
     fn permits(&self, caller: &Caller) -> bool {
         *caller == Caller::Person(self.beneficiary)
     }

@@ -1,6 +1,6 @@
 //! The terms of a province change.
 
-use super::{RuleResult, Verb, done, ensure};
+use super::{RuleResult, TransactionType, done, ensure};
 use crate::command::{Caller, ProvinceTerms};
 use crate::decision::{Event, Refusal};
 use crate::id::Province;
@@ -21,7 +21,7 @@ pub struct SetProvinceTerms {
     pub terms: ProvinceTerms,
 }
 
-impl Verb for SetProvinceTerms {
+impl TransactionType for SetProvinceTerms {
     fn permits(&self, caller: &Caller) -> bool {
         *caller == Caller::National || *caller == Caller::Province(self.province)
     }

@@ -1,7 +1,9 @@
 //! The donor sets or raises a quota (共济额度).
 
 use super::quota::{Raised, keeps_expiry, raise};
-use super::{RuleResult, Verb, acts_for_party, application, done, ensure, ensure_none, is_agency, offer};
+use super::{
+    RuleResult, TransactionType, acts_for_party, application, done, ensure, ensure_none, is_agency, offer,
+};
 use crate::command::{Caller, Expiry, Policy};
 use crate::decision::{Event, Refusal};
 use crate::id::RelationId;
@@ -25,7 +27,7 @@ pub struct SetQuota {
     pub expiry: Expiry,
 }
 
-impl Verb for SetQuota {
+impl TransactionType for SetQuota {
     fn permits(&self, caller: &Caller) -> bool {
         matches!(caller, Caller::Person(_))
     }
@@ -49,7 +51,7 @@ impl Verb for SetQuota {
         ensure_none(&[raise.check(state).err(), why_closed_now(state)])?;
 
         let donor = state.relations[relation].donor;
-        if state.is_outside(donor) {
+        if state.is_externally_held(donor) {
             application::ensure_capacity(state, relation)?;
             return Ok(application::create(state, caller, relation, amount, expiry));
         }

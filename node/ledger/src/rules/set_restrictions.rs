@@ -2,7 +2,7 @@
 //!
 //! No rule reads this record. It is in the ledger so that it has a place in the log, and is a part of every backup.
 
-use super::{RuleResult, Verb};
+use super::{RuleResult, TransactionType};
 use crate::command::Caller;
 use crate::decision::Events;
 use crate::level;
@@ -21,7 +21,7 @@ pub struct SetRestrictions {
     pub revocation_lists: Vec<u8>,
 }
 
-impl Verb for SetRestrictions {
+impl TransactionType for SetRestrictions {
     fn permits(&self, caller: &Caller) -> bool {
         *caller == Caller::Node
     }

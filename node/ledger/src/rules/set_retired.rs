@@ -1,7 +1,7 @@
 //! The agency marks a person as retired or as working.
 
 use super::set_insurance_status::require_insured;
-use super::{RuleResult, Verb, done, ensure, is_agency, is_insurer_of};
+use super::{RuleResult, TransactionType, done, ensure, is_agency, is_insurer_of};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::Person;
@@ -17,7 +17,7 @@ pub struct SetRetired {
     pub retired: bool,
 }
 
-impl Verb for SetRetired {
+impl TransactionType for SetRetired {
     fn permits(&self, caller: &Caller) -> bool {
         is_agency(caller)
     }

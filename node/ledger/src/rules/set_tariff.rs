@@ -1,6 +1,6 @@
 //! An area sets the price of a premium.
 
-use super::{RuleResult, Verb, done, ensure, require_unmerged_area};
+use super::{RuleResult, TransactionType, done, ensure, require_unmerged_area};
 use crate::command::{Caller, Premium, Tariff};
 use crate::decision::{Event, Refusal};
 use crate::id::Area;
@@ -26,7 +26,7 @@ pub struct SetTariff {
     pub tariff: Tariff,
 }
 
-impl Verb for SetTariff {
+impl TransactionType for SetTariff {
     fn permits(&self, caller: &Caller) -> bool {
         *caller == Caller::National
     }

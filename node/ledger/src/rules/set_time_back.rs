@@ -3,7 +3,7 @@
 //! Decisions that were made meanwhile stay, with their times. No request is done twice, because ids
 //! that may have been forgotten stay expired.
 
-use super::{RuleResult, Verb, done, ensure};
+use super::{RuleResult, TransactionType, done, ensure};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::stamp::{Day, Stamp};
@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetTimeBack;
 
-impl Verb for SetTimeBack {
+impl TransactionType for SetTimeBack {
     fn permits(&self, caller: &Caller) -> bool {
         *caller == Caller::National
     }

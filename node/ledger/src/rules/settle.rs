@@ -1,6 +1,6 @@
 //! A personal share is paid (结算).
 
-use super::{RuleResult, Verb, done, pay};
+use super::{RuleResult, TransactionType, done, pay};
 use crate::command::{Caller, Spend};
 use crate::level;
 use crate::state::State;
@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Settle(pub Spend);
 
-impl Verb for Settle {
+impl TransactionType for Settle {
     fn permits(&self, caller: &Caller) -> bool {
         *caller == Caller::Institution(self.0.institution)
     }

@@ -1,6 +1,6 @@
 //! A party is suspended.
 
-use super::{RuleResult, Verb, done, ensure};
+use super::{RuleResult, TransactionType, done, ensure};
 use crate::command::{Caller, Party, SuspensionReason};
 use crate::decision::{Event, Refusal};
 use crate::id::{FileNumber, Person};
@@ -21,7 +21,7 @@ pub struct Suspend {
     pub file: FileNumber,
 }
 
-impl Verb for Suspend {
+impl TransactionType for Suspend {
     fn permits(&self, caller: &Caller) -> bool {
         matches!(caller, Caller::National | Caller::Province(_))
     }

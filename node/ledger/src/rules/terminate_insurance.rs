@@ -1,7 +1,7 @@
 //! An insurance is terminated.
 
 use super::set_insurance_status::require_insured;
-use super::{RuleResult, Verb, ensure, is_agency, is_insurer_of, release};
+use super::{RuleResult, TransactionType, ensure, is_agency, is_insurer_of, release};
 use crate::command::{Caller, InsuranceStatus, Termination};
 use crate::decision::{Event, Events, Refusal, ReleaseCause};
 use crate::id::Person;
@@ -19,7 +19,7 @@ pub struct TerminateInsurance {
     pub reason: Termination,
 }
 
-impl Verb for TerminateInsurance {
+impl TransactionType for TerminateInsurance {
     fn permits(&self, caller: &Caller) -> bool {
         is_agency(caller)
     }

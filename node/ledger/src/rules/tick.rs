@@ -3,8 +3,8 @@
 
 use super::hold::resolve;
 use super::{
-    RuleResult, Verb, application, changeover, close_period, delayed_return, offer, quota, release,
-    retention, transfer,
+    RuleResult, TransactionType, application, changeover, close_period, delayed_return, offer, quota,
+    release, retention, transfer,
 };
 use crate::command::Caller;
 use crate::decision::{Event, Events};
@@ -27,7 +27,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Tick;
 
-impl Verb for Tick {
+impl TransactionType for Tick {
     fn permits(&self, caller: &Caller) -> bool {
         *caller == Caller::Node
     }

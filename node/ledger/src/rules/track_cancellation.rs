@@ -5,7 +5,7 @@
 
 use super::refunding::{RefundWindow, add_empty_refund, refund_payment};
 use super::undo_refund::{Undoing, undo_refund};
-use super::{RuleResult, Verb, invoice, owns_hold_or_payment, retention};
+use super::{RuleResult, TransactionType, invoice, owns_hold_or_payment, retention};
 use crate::command::{Caller, CancellationStep};
 use crate::decision::{Events, Refusal};
 use crate::id::{PaymentId, Reference, RefundId};
@@ -32,7 +32,7 @@ pub struct TrackCancellation {
     pub booked_on: Option<Day>,
 }
 
-impl Verb for TrackCancellation {
+impl TransactionType for TrackCancellation {
     fn permits(&self, caller: &Caller) -> bool {
         matches!(caller, Caller::Institution(_))
     }

@@ -1,7 +1,7 @@
 //! Two records that were joined by mistake become two persons again.
 
 use super::replace_id::may_change;
-use super::{RuleResult, Verb, ensure, insures_now, is_agency};
+use super::{RuleResult, TransactionType, ensure, insures_now, is_agency};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::{FileNumber, Person, Position};
@@ -24,7 +24,7 @@ pub struct UndoJoin {
     pub file: FileNumber,
 }
 
-impl Verb for UndoJoin {
+impl TransactionType for UndoJoin {
     fn permits(&self, caller: &Caller) -> bool {
         is_agency(caller) || *caller == Caller::National
     }

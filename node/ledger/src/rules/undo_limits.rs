@@ -2,7 +2,7 @@
 //!
 //! This file has no verb. The step `undo_refund` asks it, from `level::QUOTA_BOUNDS_UNDOING` on.
 
-use super::pay::{self, Bill};
+use super::pay::{self, Charge};
 use crate::command::Caller;
 use crate::limits::MAX_RETENTION_MS;
 use crate::money::{Fen, Sum};
@@ -27,7 +27,7 @@ pub(super) fn is_in_time(state: &State, caller: &Caller, number: RefundNo) -> bo
     {
         return false;
     }
-    let bill = |amount: Fen, only_relation: Option<RelationNo>| Bill {
+    let bill = |amount: Fen, only_relation: Option<RelationNo>| Charge {
         beneficiary,
         payee: record.payee,
         area: state.effective_area(record.area),

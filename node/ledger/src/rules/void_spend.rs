@@ -1,7 +1,7 @@
 //! Money that was held is given back.
 
 use super::hold::{require_open, resolve};
-use super::{RuleResult, Verb, owns_hold_or_payment};
+use super::{RuleResult, TransactionType, owns_hold_or_payment};
 use crate::command::Caller;
 use crate::id::HoldId;
 use crate::money::Fen;
@@ -15,7 +15,7 @@ pub struct VoidSpend {
     pub hold: HoldId,
 }
 
-impl Verb for VoidSpend {
+impl TransactionType for VoidSpend {
     fn permits(&self, caller: &Caller) -> bool {
         matches!(caller, Caller::Institution(_))
     }

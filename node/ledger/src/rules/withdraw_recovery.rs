@@ -1,7 +1,7 @@
 //! The payee's agency withdraws a recovery, as after an appeal (rule `correction-withdrawal`).
 
 use super::undo_refund::{Undoing, undo_refund};
-use super::{RuleResult, Verb, debt, ensure, insures_now, is_agency};
+use super::{RuleResult, TransactionType, debt, ensure, insures_now, is_agency};
 use crate::command::Caller;
 use crate::decision::{Event, Events, Refusal};
 use crate::id::{FileNumber, PaymentId, RefundId};
@@ -19,7 +19,7 @@ pub struct WithdrawRecovery {
     pub file: FileNumber,
 }
 
-impl Verb for WithdrawRecovery {
+impl TransactionType for WithdrawRecovery {
     fn permits(&self, caller: &Caller) -> bool {
         is_agency(caller)
     }

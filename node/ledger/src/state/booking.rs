@@ -121,7 +121,7 @@ impl State {
         let (area, name) = self.bookings.key(booking);
         let record = &self.bookings[booking];
         matches!(name, BookingName::Reference(reference) if reference.as_str().starts_with(BRIDGE_PREFIX))
-            || self.was_kept_outside(area, record.at, record.position)
+            || self.was_externally_held(area, record.at, record.position)
     }
 
     /// The areas of a person before the transaction at this position. Changes below `level::MOVE_HISTORY` are

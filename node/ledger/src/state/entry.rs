@@ -95,7 +95,7 @@ impl State {
     }
 
     /// Runs `decide` as if in a new entry, and rolls its changes back.
-    pub(crate) fn forecast<T>(&mut self, at: At, decide: impl FnOnce(&mut State) -> T) -> T {
+    pub(crate) fn dry_run<T>(&mut self, at: At, decide: impl FnOnce(&mut State) -> T) -> T {
         // These are not tables, so they have no undo log.
         let ledger = self.ledger.clone();
         let past = self.past.clone();

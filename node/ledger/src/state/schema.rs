@@ -55,7 +55,7 @@ pub(super) static TABLE_SPECS: &[TableSpec] = &[
     table(36, BEFORE_GENESIS, &Field(|s| &s.invoices, |s| &mut s.invoices)),
     table(37, BEFORE_GENESIS, &Field(|s| &s.grants, |s| &mut s.grants)),
     table(BOOKINGS, level::BOOKINGS, &Field(|s| &s.bookings, |s| &mut s.bookings)),
-    table(APPLICATIONS, level::OUTSIDE_ACCOUNTS, &Field(|s| &s.applications, |s| &mut s.applications)),
+    table(APPLICATIONS, level::EXTERNAL_ACCOUNTS, &Field(|s| &s.applications, |s| &mut s.applications)),
     table(MOVES, level::MOVE_HISTORY, &Field(|s| &s.moves, |s| &mut s.moves)),
     table(41, level::ID_REPLACEMENT, &Field(|s| &s.aliases, |s| &mut s.aliases)),
     table(42, level::REORGANISATIONS, &Field(|s| &s.mergers, |s| &mut s.mergers)),

@@ -57,14 +57,14 @@ impl State {
     }
 
     /// True if the accounts of an area are kept outside the ledger at this moment (rule `outside-changeover`).
-    pub fn keeps_outside(&self, area: Area, at: Stamp) -> bool {
+    pub fn holds_externally(&self, area: Area, at: Stamp) -> bool {
         self.provinces.get(area.province()).is_some_and(|record| record.keeping_at(at).outside)
     }
 
     /// True if the accounts of an area were kept outside the ledger for the transaction with this time and
     /// position. Later transactions never change the answer, even if they have the same time or, after time
     /// was set back, an earlier one.
-    pub(crate) fn was_kept_outside(&self, area: Area, at: Stamp, position: Position) -> bool {
+    pub(crate) fn was_externally_held(&self, area: Area, at: Stamp, position: Position) -> bool {
         let versions = self.provinces.get(area.province()).and_then(|record| record.keeping.as_deref());
         let version = versions
             .unwrap_or_default()
@@ -74,14 +74,14 @@ impl State {
     }
 
     /// True if the person's account is kept outside the ledger now.
-    pub(crate) fn is_outside(&self, person: PersonNo) -> bool {
-        self.persons[person].account.is_some_and(|account| self.keeps_outside(account.area, self.now))
+    pub(crate) fn is_externally_held(&self, person: PersonNo) -> bool {
+        self.persons[person].account.is_some_and(|account| self.holds_externally(account.area, self.now))
     }
 
     /// True if the account's quotas do not pay, because the province's book does not cover them (rule
     /// `outside-coverage`).
     pub fn is_uncovered(&self, person: &PersonRecord) -> bool {
-        person.life().uncovered.is_some() && self.keeps_outside(person.paying_area(), self.time())
+        person.life().uncovered.is_some() && self.holds_externally(person.paying_area(), self.time())
     }
 
     /// True if a beneficiary may draw on a donor's account directly: the accounts belong to one province,
@@ -90,7 +90,7 @@ impl State {
         let province = donor.paying_area().province();
         province == beneficiary.area.province()
             && self.province_terms(province).direct_aid
-            && !donor.account.is_some_and(|account| self.keeps_outside(account.area, self.now))
+            && !donor.account.is_some_and(|account| self.holds_externally(account.area, self.now))
     }
 }
 

@@ -49,7 +49,7 @@ impl Books {
     /// Begins each book with a list.
     pub fn listed(state: &State) -> Books {
         let provinces = state.provinces.iter().map(|(province, _)| *province);
-        let outside = provinces.filter(|province| book::is_outside(state, *province));
+        let outside = provinces.filter(|province| book::is_externally_held(state, *province));
         let books: BTreeMap<_, _> = outside.map(|province| (province, list(state, province))).collect();
         let freed = books.keys().map(|province| (*province, freed_ids(state, *province))).collect();
         Books { books, freed, backlog: vec![] }

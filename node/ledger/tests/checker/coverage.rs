@@ -1,8 +1,8 @@
 //! Counts the verbs, refusals and events of all histories, to show which ones they do not cover.
 
-use super::pairs::{RARE, equivalent_verb, is_possible, touched_relations};
-use crate::model::{Model, is_counter_verb};
-use crate::random::Verb;
+use super::pairs::{RARE, equivalent_transaction_type, is_possible, touched_relations};
+use crate::model::{Model, is_sent_at_counter};
+use crate::random::TransactionType;
 use crate::variants::{name_of, variant_names};
 use ledger::command::Insurance;
 use ledger::state::Payee;
@@ -11,59 +11,59 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Cases of later levels that no event, verb or refusal shows by itself. Each is a verb with one of its events,
 /// or with a label from [`Coverage::note_cases`].
-const CASES: &[(Verb, &str)] = &[
-    (Verb::EnrolPerson, "AccountDebited"),
-    (Verb::SendTransfer, "AccountDebited"),
-    (Verb::Tick, "ApplicationLapsed"),
-    (Verb::SetQuota, "ApplicationLapsed"),
-    (Verb::ReleaseRelation, "ApplicationLapsed"),
-    (Verb::FundApplication, "OfferMade"),
-    (Verb::FundQuota, "QuotaImported"),
-    (Verb::Settle, OWN_SKIPPED),
-    (Verb::ConfirmSpend, OWN_SKIPPED),
-    (Verb::Settle, "skipped AccountOutside"),
-    (Verb::EnrolPerson, "by the nation"),
-    (Verb::SetAccountKeeping, "back inside"),
-    (Verb::ReplaceId, "joined"),
-    (Verb::MergeArea, "withdrawn"),
-    (Verb::ReplaceInstitution, "withdrawn"),
-    (Verb::PayPremium, "by a donor"),
-    (Verb::PayPremium, "by an agency"),
-    (Verb::EnrolPerson, "account left behind"),
-    (Verb::CompleteTransfer, "account only"),
-    (Verb::Settle, "last bill"),
-    (Verb::Refund, "by a successor"),
-    (Verb::Refund, "after a merger"),
-    (Verb::Refund, "of a joined person"),
-    (Verb::TrackCancellation, "Refunded"),
-    (Verb::TrackCancellation, "RefundUndone"),
-    (Verb::Tick, "RetentionEnded"),
-    (Verb::FreeId, "IdReplaced"),
-    (Verb::FreeId, "joined"),
-    (Verb::UndoJoin, "IdReplaced"),
-    (Verb::EnrolPerson, "under a freed id"),
-    (Verb::ReplaceId, "to a freed id"),
+const CASES: &[(TransactionType, &str)] = &[
+    (TransactionType::EnrolPerson, "AccountDebited"),
+    (TransactionType::SendTransfer, "AccountDebited"),
+    (TransactionType::Tick, "ApplicationLapsed"),
+    (TransactionType::SetQuota, "ApplicationLapsed"),
+    (TransactionType::ReleaseRelation, "ApplicationLapsed"),
+    (TransactionType::FundApplication, "OfferMade"),
+    (TransactionType::FundQuota, "QuotaImported"),
+    (TransactionType::Settle, OWN_SKIPPED),
+    (TransactionType::ConfirmSpend, OWN_SKIPPED),
+    (TransactionType::Settle, "skipped AccountOutside"),
+    (TransactionType::EnrolPerson, "by the nation"),
+    (TransactionType::SetAccountKeeping, "back inside"),
+    (TransactionType::ReplaceId, "joined"),
+    (TransactionType::MergeArea, "withdrawn"),
+    (TransactionType::ReplaceInstitution, "withdrawn"),
+    (TransactionType::PayPremium, "by a donor"),
+    (TransactionType::PayPremium, "by an agency"),
+    (TransactionType::EnrolPerson, "account left behind"),
+    (TransactionType::CompleteTransfer, "account only"),
+    (TransactionType::Settle, "last bill"),
+    (TransactionType::Refund, "by a successor"),
+    (TransactionType::Refund, "after a merger"),
+    (TransactionType::Refund, "of a joined person"),
+    (TransactionType::TrackCancellation, "Refunded"),
+    (TransactionType::TrackCancellation, "RefundUndone"),
+    (TransactionType::Tick, "RetentionEnded"),
+    (TransactionType::FreeId, "IdReplaced"),
+    (TransactionType::FreeId, "joined"),
+    (TransactionType::UndoJoin, "IdReplaced"),
+    (TransactionType::EnrolPerson, "under a freed id"),
+    (TransactionType::ReplaceId, "to a freed id"),
 ];
 const OWN_SKIPPED: &str = "own account skipped";
 
 /// The number of verbs that agencies take at their counters.
-const COUNTER_VERB_COUNT: usize = 12;
+const COUNTER_TYPE_COUNT: usize = 12;
 
 #[derive(Default)]
 pub struct Coverage {
-    done: BTreeMap<Verb, u64>,
-    refused: BTreeMap<(Verb, usize), u64>,
+    done: BTreeMap<TransactionType, u64>,
+    refused: BTreeMap<(TransactionType, usize), u64>,
     repeated: u64,
     events: BTreeMap<String, u64>,
     /// Verbs with their events, and with the other cases of [`CASES`].
-    cases: BTreeSet<(Verb, String)>,
+    cases: BTreeSet<(TransactionType, String)>,
     /// Verbs of persons that an agency has done.
-    at_counter: BTreeSet<Verb>,
+    at_counter: BTreeSet<TransactionType>,
     /// Reasons for which donors were skipped.
     skipped: BTreeSet<Refusal>,
     /// Pairs of verbs that came one after the other on the same relation.
-    pairs: BTreeMap<(Verb, Verb), u64>,
-    last: BTreeMap<RelationId, Verb>,
+    pairs: BTreeMap<(TransactionType, TransactionType), u64>,
+    last: BTreeMap<RelationId, TransactionType>,
 }
 
 impl Coverage {
@@ -77,7 +77,7 @@ impl Coverage {
     }
 
     pub fn note(&mut self, model: &Model, transaction: &Transaction, answer: &Answer) {
-        let verb = Verb::of(&transaction.call);
+        let transaction_type = TransactionType::of(&transaction.call);
         let reversed_before_arrival =
             matches!(answer.outcome, Outcome::Refused(Refusal::ReversedBeforeArrival, _));
         if answer.repeated && !reversed_before_arrival {
@@ -86,19 +86,19 @@ impl Coverage {
         }
         match &answer.outcome {
             Outcome::Refused(refusal, _) => {
-                *self.refused.entry((verb, refusal.precedence())).or_default() += 1
+                *self.refused.entry((transaction_type, refusal.precedence())).or_default() += 1
             }
             Outcome::Done(events) => {
-                *self.done.entry(verb).or_default() += 1;
+                *self.done.entry(transaction_type).or_default() += 1;
                 for event in events {
                     *self.events.entry(name_of(event)).or_default() += 1;
-                    self.note_cases(model, verb, &transaction.caller, event);
+                    self.note_cases(model, transaction_type, &transaction.caller, event);
                 }
-                if is_counter_verb(&transaction.call) && !matches!(transaction.caller, Caller::Person(_)) {
-                    self.at_counter.insert(verb);
+                if is_sent_at_counter(&transaction.call) && !matches!(transaction.caller, Caller::Person(_)) {
+                    self.at_counter.insert(transaction_type);
                 }
-                let verb = equivalent_verb(&transaction.call);
-                if verb == Verb::Plain {
+                let transaction_type = equivalent_transaction_type(&transaction.call);
+                if transaction_type == TransactionType::Plain {
                     // A revision may be the first payment, so the verbs before and after it are no pair.
                     if matches!(transaction.call, ledger::Call::ReviseBill(_)) {
                         for relation in touched_relations(model, &transaction.call, events) {
@@ -108,15 +108,21 @@ impl Coverage {
                     return;
                 }
                 for relation in touched_relations(model, &transaction.call, events) {
-                    if let Some(before) = self.last.insert(relation, verb) {
-                        *self.pairs.entry((before, verb)).or_default() += 1;
+                    if let Some(before) = self.last.insert(relation, transaction_type) {
+                        *self.pairs.entry((before, transaction_type)).or_default() += 1;
                     }
                 }
             }
         }
     }
 
-    fn note_cases(&mut self, model: &Model, verb: Verb, caller: &Caller, event: &Event) {
+    fn note_cases(
+        &mut self,
+        model: &Model,
+        transaction_type: TransactionType,
+        caller: &Caller,
+        event: &Event,
+    ) {
         let mut cases = vec![name_of(event)];
         match event {
             Event::PersonEnrolled { person, .. } if model.holders.contains_key(person) => {
@@ -183,16 +189,16 @@ impl Coverage {
             Event::AccountKeepingSet { outside: false, .. } => cases.push("back inside".to_owned()),
             _ => {}
         }
-        self.cases.extend(cases.into_iter().map(|case| (verb, case)));
+        self.cases.extend(cases.into_iter().map(|case| (transaction_type, case)));
     }
 
     /// True if a verb has had this event, or this case of [`Coverage::note_cases`].
-    pub fn has_case(&self, verb: Verb, case: &str) -> bool {
-        self.cases.contains(&(verb, case.to_owned()))
+    pub fn has_case(&self, transaction_type: TransactionType, case: &str) -> bool {
+        self.cases.contains(&(transaction_type, case.to_owned()))
     }
 
-    fn done(&self, verb: Verb) -> u64 {
-        self.done.get(&verb).copied().unwrap_or(0)
+    fn done(&self, transaction_type: TransactionType) -> u64 {
+        self.done.get(&transaction_type).copied().unwrap_or(0)
     }
 
     fn refused(&self, refusal: Refusal) -> u64 {
@@ -202,7 +208,9 @@ impl Coverage {
 
     /// Verbs that were never done, refusals that were never given, and events that never happened.
     pub fn missed(&self) -> Vec<String> {
-        let verbs = Verb::ALL.iter().filter(|(verb, frequency)| *frequency > 0 && self.done(*verb) == 0);
+        let transaction_types = TransactionType::ALL
+            .iter()
+            .filter(|(transaction_type, frequency)| *frequency > 0 && self.done(*transaction_type) == 0);
         // These reasons only skip a donor, and never refuse a transaction.
         let only_skips = [
             Refusal::QuotaClosed,
@@ -217,12 +225,13 @@ impl Coverage {
         // These months have so few debts that they close at once.
         let events = variant_names::<Event>().iter().filter(|event| **event != "PeriodClosing");
         let events = events.filter(|event| !self.events.contains_key(**event));
-        let mut missed: Vec<String> = verbs.map(|(verb, _)| format!("{verb:?}")).collect();
+        let mut missed: Vec<String> =
+            transaction_types.map(|(transaction_type, _)| format!("{transaction_type:?}")).collect();
         missed.extend(refusals.map(|refusal| refusal.name().to_string()));
         missed.extend(events.map(|event| event.to_string()));
-        let cases = CASES.iter().filter(|(verb, case)| !self.has_case(*verb, case));
-        missed.extend(cases.map(|(verb, case)| format!("{verb:?}: {case}")));
-        if self.at_counter.len() < COUNTER_VERB_COUNT {
+        let cases = CASES.iter().filter(|(transaction_type, case)| !self.has_case(*transaction_type, case));
+        missed.extend(cases.map(|(transaction_type, case)| format!("{transaction_type:?}: {case}")));
+        if self.at_counter.len() < COUNTER_TYPE_COUNT {
             missed.push(format!("other verbs at a counter than {:?}", self.at_counter));
         }
         if self.repeated == 0 {
@@ -233,7 +242,7 @@ impl Coverage {
 
     /// Pairs of verbs that are possible, but have never come.
     pub fn missed_pairs(&self) -> Vec<String> {
-        let all = || Verb::ALL.iter().map(|(verb, _)| *verb);
+        let all = || TransactionType::ALL.iter().map(|(transaction_type, _)| *transaction_type);
         let pairs = all().flat_map(|first| all().map(move |second| (first, second)));
         let expected =
             pairs.filter(|&(first, second)| is_possible(first, second) && !RARE.contains(&(first, second)));
@@ -249,13 +258,18 @@ impl Coverage {
 
     pub fn print(&self) {
         println!("{:<20} {:>9}  refused", "verb", "done");
-        for (verb, _) in Verb::ALL {
-            let given = self.refused.iter().filter(|((of, _), _)| of == verb);
+        for (transaction_type, _) in TransactionType::ALL {
+            let given = self.refused.iter().filter(|((of, _), _)| of == transaction_type);
             let mut given: Vec<(u64, &str)> =
                 given.map(|((_, precedence), times)| (*times, Refusal::ALL[*precedence].name())).collect();
             given.sort_by(|left, right| right.cmp(left));
             let given: Vec<String> = given.iter().map(|(times, name)| format!("{name} {times}")).collect();
-            println!("{:<20} {:>9}  {}", format!("{verb:?}"), self.done(*verb), given.join(", "));
+            println!(
+                "{:<20} {:>9}  {}",
+                format!("{transaction_type:?}"),
+                self.done(*transaction_type),
+                given.join(", ")
+            );
         }
         let refusals: Vec<String> = Refusal::ALL
             .iter()

@@ -14,10 +14,10 @@ pub use replica::Replica;
 
 use crate::model::Model;
 use crate::model::money_laws::MoneyLaws;
-use crate::random::{RequestPlan, Rng, Sender, Start, Step, Verb};
+use crate::random::{RequestPlan, Rng, Sender, Start, Step, TransactionType};
 use books::Books;
 use ledger::rules::{DisputeClearing, LiftSuspension, Suspend};
-use ledger::{Answer, At, Call, Outcome, Position, Refusal, Stamp, Transaction, apply, audit, forecast};
+use ledger::{Answer, At, Call, Outcome, Position, Refusal, Stamp, Transaction, apply, audit, dry_run};
 use std::io::Write;
 
 /// The result of a comparison. An error describes the difference.
@@ -44,7 +44,7 @@ pub struct Checker {
     pub plain: Replica,
     /// A second state. It makes a forecast before each entry, and restarts whenever it is
     /// stored.
-    forecasting: Replica,
+    in_dry_run: Replica,
     pub model: Model,
     pub sender: Sender,
     pub log: Log,
@@ -57,7 +57,7 @@ pub struct Checker {
 impl Checker {
     pub fn new(thoroughness: Thoroughness) -> Checker {
         let plain = Replica::default();
-        let forecasting = Replica::default();
+        let in_dry_run = Replica::default();
         let model = Model::new();
         let sender = Sender::new();
         let log = vec![];
@@ -65,7 +65,7 @@ impl Checker {
         let laws = MoneyLaws::from_level(crate::model::level::QUOTA_BOUNDS_UNDOING);
         Checker {
             plain,
-            forecasting,
+            in_dry_run,
             model,
             sender,
             log,
@@ -110,9 +110,9 @@ impl Checker {
     fn entry(&mut self, transactions: Vec<Transaction>, report: &mut Coverage) -> CheckResult {
         let stamp = self.sender.stamp;
         let at = At { index: self.log.len() as u64 + 1, stamp: Stamp(stamp) };
-        self.forecasting.interrupt_dry_runs(at, &transactions);
-        let forecast_outcome =
-            transactions.first().map(|first| forecast(&mut self.forecasting.state, at, first));
+        self.in_dry_run.interrupt_dry_runs(at, &transactions);
+        let dry_run_outcome =
+            transactions.first().map(|first| dry_run(&mut self.in_dry_run.state, at, first));
         if at.index.is_multiple_of(STORE_INTERVAL) {
             self.store()?;
         }
@@ -134,12 +134,12 @@ impl Checker {
         if let Some(before) = before {
             outside::check(&before, &answers[0], &self.plain.state)?;
         }
-        let again = apply(&mut self.forecasting.state, at, transactions);
-        if again != answers || self.forecasting.state.digest != self.plain.state.digest {
+        let again = apply(&mut self.in_dry_run.state, at, transactions);
+        if again != answers || self.in_dry_run.state.digest != self.plain.state.digest {
             return Err(format!("{at:?}: a forecast or a restart leaves a trace"));
         }
-        if forecast_outcome.as_ref() != answers.first().map(|answer| &answer.outcome) {
-            return Err(format!("{at:?} {answers:?}\n  forecast: {forecast_outcome:?}"));
+        if dry_run_outcome.as_ref() != answers.first().map(|answer| &answer.outcome) {
+            return Err(format!("{at:?} {answers:?}\n  forecast: {dry_run_outcome:?}"));
         }
         self.model.begin_entry(stamp);
         for (offset, (transaction, actual)) in transactions.iter().zip(&answers).enumerate() {
@@ -194,14 +194,14 @@ impl Checker {
     /// stored.
     fn store(&mut self) -> CheckResult {
         self.plain.store()?;
-        self.forecasting.store()?;
+        self.in_dry_run.store()?;
         let plain = &self.plain.stored();
-        let forecasting = &self.forecasting.stored();
-        let mut names = plain.keys().chain(forecasting.keys());
-        if let Some(name) = names.find(|name| plain.get(*name) != forecasting.get(*name)) {
+        let in_dry_run = &self.in_dry_run.stored();
+        let mut names = plain.keys().chain(in_dry_run.keys());
+        if let Some(name) = names.find(|name| plain.get(*name) != in_dry_run.get(*name)) {
             return Err(format!("part {name:?} is stored differently after forecasts and restarts"));
         }
-        self.forecasting.restart();
+        self.in_dry_run.restart();
         Ok(())
     }
 
@@ -261,21 +261,23 @@ pub fn play_world(seed: u64, report: &mut Coverage) -> Result<u64, String> {
 /// Plays a world in which provinces keep their accounts outside nearly all the time, and their persons often move,
 /// are joined, and are enrolled by bindings.
 pub fn play_world_of_books(seed: u64, length: usize, report: &mut Coverage) -> CheckResult {
-    use Verb::*;
-    let frequency = |&(verb, usual): &(Verb, u16)| match verb {
-        SetAccountKeeping | SetTimeBack => (verb, 1),
-        TerminateInsurance => (verb, 12 * usual),
-        SetAreaTerms | ReleaseRelation => (verb, 3 * usual),
-        SetCoverage | FundQuota | EnrolPerson | ReplaceId | Settle | Refund | Reverse => (verb, 4 * usual),
-        TrackCancellation | UndoJoin | FreeId | ReduceQuota => (verb, 2 * usual),
-        ProposeRelation | ApplyTransfer | ReceiveTransfer | CompleteTransfer | MergeArea => (verb, 2 * usual),
-        _ => (verb, usual),
+    use TransactionType::*;
+    let frequency = |&(payload, usual): &(TransactionType, u16)| match payload {
+        SetAccountKeeping | SetTimeBack => (payload, 1),
+        TerminateInsurance => (payload, 12 * usual),
+        SetAreaTerms | ReleaseRelation => (payload, 3 * usual),
+        SetCoverage | FundQuota | EnrolPerson | ReplaceId | Settle | Refund | Reverse => (payload, 4 * usual),
+        TrackCancellation | UndoJoin | FreeId | ReduceQuota => (payload, 2 * usual),
+        ProposeRelation | ApplyTransfer | ReceiveTransfer | CompleteTransfer | MergeArea => {
+            (payload, 2 * usual)
+        }
+        _ => (payload, usual),
     };
-    let mut rng = Rng::with_verbs(seed, Verb::ALL.iter().map(frequency).collect());
+    let mut rng = Rng::with_types(seed, TransactionType::ALL.iter().map(frequency).collect());
     // These starts have level 6, and one province outside. A second one follows it.
     let start = Start { bare: false, policy: rng.next_start().policy | 0x83 };
     let picks = [rng.next_u64() as u8 % 4, 0, 0, 5, 0, 0, 0, 0];
-    let changeover = RequestPlan { verb: SetAccountKeeping, picks, caller: 0, id: 0, deadline: 0 };
+    let changeover = RequestPlan { transaction_type: SetAccountKeeping, picks, caller: 0, id: 0, deadline: 0 };
     let mut steps = vec![Step::Entry(vec![changeover])];
     steps.extend((0..length).map(|_| rng.next_step()));
     match play(start, &steps, Thoroughness::Quick, report) {
@@ -323,32 +325,32 @@ pub fn play_world_of_money(seed: u64, level: u16, report: &mut Coverage) -> Resu
 }
 
 fn frequent_refunds(seed: u64) -> Rng {
-    use Verb::*;
-    let frequency = |&(verb, usual): &(Verb, u16)| match verb {
-        TrackCancellation => (verb, 16 * usual),
-        ReviseBill => (verb, 10 * usual),
-        Recover => (verb, 3 * usual),
-        RecallImport => (verb, 20 * usual),
-        Refund | Reverse | ReduceQuota | DebitAccount | FundQuota => (verb, 6 * usual),
+    use TransactionType::*;
+    let frequency = |&(payload, usual): &(TransactionType, u16)| match payload {
+        TrackCancellation => (payload, 16 * usual),
+        ReviseBill => (payload, 10 * usual),
+        Recover => (payload, 3 * usual),
+        RecallImport => (payload, 20 * usual),
+        Refund | Reverse | ReduceQuota | DebitAccount | FundQuota => (payload, 6 * usual),
         Settle | SetQuota | ProposeRelation | AcceptRelation | ReleaseRelation | SendTransfer => {
-            (verb, 3 * usual)
+            (payload, 3 * usual)
         }
-        _ => (verb, usual),
+        _ => (payload, usual),
     };
-    Rng::with_verbs(seed, Verb::ALL.iter().map(frequency).collect())
+    Rng::with_types(seed, TransactionType::ALL.iter().map(frequency).collect())
 }
 
 /// Some of the recoveries become withdrawals.
 fn frequent_recoveries(seed: u64) -> Rng {
-    use Verb::*;
-    let frequency = |&(verb, usual): &(Verb, u16)| match verb {
-        Recover => (verb, 24 * usual),
-        ReviseBill => (verb, 14 * usual),
-        Settle | SetQuota | CreditAccount | FundQuota | TrackCancellation => (verb, 5 * usual),
-        Refund | Reverse | ProposeRelation | AcceptRelation | ActivateWallet => (verb, 3 * usual),
-        _ => (verb, usual),
+    use TransactionType::*;
+    let frequency = |&(payload, usual): &(TransactionType, u16)| match payload {
+        Recover => (payload, 24 * usual),
+        ReviseBill => (payload, 14 * usual),
+        Settle | SetQuota | CreditAccount | FundQuota | TrackCancellation => (payload, 5 * usual),
+        Refund | Reverse | ProposeRelation | AcceptRelation | ActivateWallet => (payload, 3 * usual),
+        _ => (payload, usual),
     };
-    Rng::with_verbs(seed, Verb::ALL.iter().map(frequency).collect())
+    Rng::with_types(seed, TransactionType::ALL.iter().map(frequency).collect())
 }
 
 /// Plays a short world with a flood of this kind in the middle.

@@ -2,20 +2,20 @@
 //! relation.
 
 use crate::model::Model;
-use crate::random::Verb;
+use crate::random::TransactionType;
 use ledger::command::Party;
 use ledger::decision::{LegPaid, LegRefunded, ReleaseCause};
 use ledger::rules::*;
 use ledger::{Call, Event, Person, RelationId};
 
 /// The verb as which a call counts in pairs. Those of later levels do to a relation what an older one does, or count as none.
-pub fn equivalent_verb(call: &Call) -> Verb {
+pub fn equivalent_transaction_type(call: &Call) -> TransactionType {
     match call {
-        Call::BookCredit(_) | Call::DebitAccount(_) => Verb::CreditAccount,
-        Call::FundQuota(FundQuota { imported: true, .. }) => Verb::ImportQuota,
-        Call::FundQuota(_) | Call::FundApplication(_) => Verb::SetQuota,
-        Call::Recover(_) => Verb::Refund,
-        Call::RecallImport(_) => Verb::ReduceQuota,
+        Call::BookCredit(_) | Call::DebitAccount(_) => TransactionType::CreditAccount,
+        Call::FundQuota(FundQuota { imported: true, .. }) => TransactionType::ImportQuota,
+        Call::FundQuota(_) | Call::FundApplication(_) => TransactionType::SetQuota,
+        Call::Recover(_) => TransactionType::Refund,
+        Call::RecallImport(_) => TransactionType::ReduceQuota,
         Call::ImportRelation(_)
         | Call::DeclineApplication(_)
         | Call::ReplaceId(_)
@@ -24,8 +24,8 @@ pub fn equivalent_verb(call: &Call) -> Verb {
         | Call::SetCoverage(_)
         | Call::ReviseBill(_)
         | Call::WithdrawRecovery(_)
-        | Call::TrackCancellation(_) => Verb::Plain,
-        _ => Verb::of(call),
+        | Call::TrackCancellation(_) => TransactionType::Plain,
+        _ => TransactionType::of(call),
     }
 }
 
@@ -153,12 +153,12 @@ struct Transition {
 }
 
 /// The transition of a verb, or none if the verb touches no relation.
-fn transition(verb: Verb) -> Option<Transition> {
-    use Verb::*;
+fn transition(transaction_type: TransactionType) -> Option<Transition> {
+    use TransactionType::*;
     let over = RELEASED | CLOSED;
     let alive = FRESH | FUNDED | UNDRAWN | DIRECT;
     let spent = FUNDED | DIRECT | RELEASED;
-    let (before, after) = match verb {
+    let (before, after) = match transaction_type {
         Genesis | RegisterProvince | RegisterArea | SetAreaOpen | SetPolicy | RegisterInstitution
         | SetTariff | SetCalendar | ClosePeriod | ConfirmClearing | DisputeClearing | PayClearing
         | FundPrepayment | AdjustPrepayment | SetTimeBack | SetAreaTerms | SetProvinceTerms
@@ -198,15 +198,15 @@ fn transition(verb: Verb) -> Option<Transition> {
 /// Possible pairs that a run may miss. A closed wallet opens by itself only under policies without
 /// offers. So the policy must change while an offer waits. An enrolment passes an open hold only if it confirms a
 /// provisional one.
-pub const RARE: [(Verb, Verb); 3] = [
-    (Verb::DeactivateWallet, Verb::AcceptOffer),
-    (Verb::EnrolPerson, Verb::ConfirmSpend),
-    (Verb::EnrolPerson, Verb::VoidSpend),
+pub const RARE: [(TransactionType, TransactionType); 3] = [
+    (TransactionType::DeactivateWallet, TransactionType::AcceptOffer),
+    (TransactionType::EnrolPerson, TransactionType::ConfirmSpend),
+    (TransactionType::EnrolPerson, TransactionType::VoidSpend),
 ];
 
 /// True if the second verb can be the next one on a relation after the first.
-pub fn is_possible(first: Verb, second: Verb) -> bool {
-    use Verb::*;
+pub fn is_possible(first: TransactionType, second: TransactionType) -> bool {
+    use TransactionType::*;
     let Some(Transition { after, .. }) = transition(first) else { return false };
     let Some(Transition { before, .. }) = transition(second) else { return false };
     let steps =

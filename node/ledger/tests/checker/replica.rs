@@ -2,7 +2,7 @@
 
 use super::CheckResult;
 use ledger::state::{HASH_PREFIX_LEN, Part, PartName, Storage, StoredKey};
-use ledger::{At, State, Transaction, dry_run, prefetch_from_disk};
+use ledger::{At, State, Transaction, prefetch_from_disk, with_dry_run};
 use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::{Arc, Mutex};
@@ -109,7 +109,9 @@ impl Replica {
         let Replica { state, disk, .. } = self;
         for transaction in transactions.iter().take(8) {
             for reads in 0..8 {
-                if !dry_run(state, at, |entry| disk.interrupts(reads, || drop(entry.decide(transaction)))) {
+                if !with_dry_run(state, at, |entry| {
+                    disk.interrupts(reads, || drop(entry.decide(transaction)))
+                }) {
                     break;
                 }
             }

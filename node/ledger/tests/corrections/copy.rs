@@ -4,7 +4,7 @@ use ledger::decision::Events;
 use ledger::rules::Tick;
 use ledger::{
     At, Call, Caller, FileNumber, Outcome, Reference, Refusal, RequestId, Stamp, State, Transaction, apply,
-    forecast, tick_due,
+    dry_run, tick_due,
 };
 
 /// The reason for which a way back ends early.
@@ -62,7 +62,7 @@ impl LedgerCopy {
     pub fn probe(&mut self, stamp: Stamp, caller: Caller, call: impl Into<Call>) -> Outcome {
         let transaction = self.transaction(caller, call.into());
         let at = At { stamp, ..self.next_entry() };
-        forecast(&mut self.state, at, &transaction)
+        dry_run(&mut self.state, at, &transaction)
     }
 
     /// A reference with this beginning that no booking has used.

@@ -3,11 +3,11 @@
 use super::copy::LedgerCopy;
 use super::page::snake_case;
 use crate::model::Model;
-use crate::random::{RequestPlan, Rng, Sender, Step, Verb, world};
+use crate::random::{RequestPlan, Rng, Sender, Step, TransactionType, world};
 use ledger::decision::Events;
 use ledger::rules::{ActivateRules, Genesis, SetAccountKeeping};
 use ledger::stamp::{DAY_MS, HOUR_MS};
-use ledger::{At, Call, Caller, Fen, Outcome, Position, Stamp, State, Transaction, apply, forecast, level};
+use ledger::{At, Call, Caller, Fen, Outcome, Position, Stamp, State, Transaction, apply, dry_run, level};
 use std::collections::{BTreeMap, BTreeSet};
 
 const STEPS: usize = 900;
@@ -38,36 +38,43 @@ pub struct History<'a> {
     /// The random transactions are made to fit this.
     model: Model,
     /// The verbs that count as mistakes.
-    verbs: &'a BTreeSet<String>,
-    mistakes_by_verb: BTreeMap<&'static str, usize>,
+    transaction_types: &'a BTreeSet<String>,
+    mistakes_by_transaction_type: BTreeMap<&'static str, usize>,
     step: usize,
 }
 
 /// The usual frequency of a verb, or a higher one if it would be done too rarely.
-fn frequency(&(verb, usual): &(Verb, u16)) -> (Verb, u16) {
-    let frequency = match verb {
-        Verb::Genesis | Verb::ActivateRules | Verb::WithdrawRecovery => 0,
-        Verb::TerminateInsurance | Verb::RegisterDeath => 4,
-        Verb::AbandonTransfer | Verb::SetPolicy | Verb::Plain => usual,
-        Verb::AcceptOffer | Verb::Payout | Verb::ReduceQuota => 2 * usual,
-        Verb::DeclineOffer | Verb::DeclineApplication => 3 * usual,
-        Verb::ConfirmRecall | Verb::CompleteTransfer | Verb::FailTransfer | Verb::Recover => 3 * usual,
-        Verb::SetPriority | Verb::FundPrepayment | Verb::PayPremium => 3 * usual,
-        Verb::RegisterArea | Verb::RecallPrepayment | Verb::ReplaceInstitution => 24,
+fn frequency(&(transaction_type, usual): &(TransactionType, u16)) -> (TransactionType, u16) {
+    let frequency = match transaction_type {
+        TransactionType::Genesis | TransactionType::ActivateRules | TransactionType::WithdrawRecovery => 0,
+        TransactionType::TerminateInsurance | TransactionType::RegisterDeath => 4,
+        TransactionType::AbandonTransfer | TransactionType::SetPolicy | TransactionType::Plain => usual,
+        TransactionType::AcceptOffer | TransactionType::Payout | TransactionType::ReduceQuota => 2 * usual,
+        TransactionType::DeclineOffer | TransactionType::DeclineApplication => 3 * usual,
+        TransactionType::ConfirmRecall
+        | TransactionType::CompleteTransfer
+        | TransactionType::FailTransfer
+        | TransactionType::Recover => 3 * usual,
+        TransactionType::SetPriority | TransactionType::FundPrepayment | TransactionType::PayPremium => {
+            3 * usual
+        }
+        TransactionType::RegisterArea
+        | TransactionType::RecallPrepayment
+        | TransactionType::ReplaceInstitution => 24,
         _ => usual.max(10),
     };
-    (verb, frequency)
+    (transaction_type, frequency)
 }
 
 impl<'a> History<'a> {
-    pub fn new(seed: u64, verbs: &'a BTreeSet<String>) -> History<'a> {
+    pub fn new(seed: u64, transaction_types: &'a BTreeSet<String>) -> History<'a> {
         History {
-            rng: Rng::with_verbs(seed, Verb::ALL.iter().map(frequency).collect()),
+            rng: Rng::with_types(seed, TransactionType::ALL.iter().map(frequency).collect()),
             sender: Sender::new(),
             state: State::new(),
             model: Model::new(),
-            verbs,
-            mistakes_by_verb: BTreeMap::new(),
+            transaction_types,
+            mistakes_by_transaction_type: BTreeMap::new(),
             step: 0,
         }
     }
@@ -136,9 +143,9 @@ impl<'a> History<'a> {
         let without = LedgerCopy::at(&self.state, noticed);
         self.apply(std::slice::from_ref(&transaction));
         let with = LedgerCopy::at(&self.state, noticed);
-        let verb = transaction.call.name();
+        let transaction_type = transaction.call.name();
         if correct(Mistake { transaction, events, delay_ms, without, with }) {
-            *self.mistakes_by_verb.entry(verb).or_default() += 1;
+            *self.mistakes_by_transaction_type.entry(transaction_type).or_default() += 1;
         }
     }
 
@@ -147,13 +154,15 @@ impl<'a> History<'a> {
         let name = transaction.call.name();
         let is_of_agency =
             matches!(transaction.caller, Caller::National | Caller::Province(_) | Caller::Agency(_));
-        let has_turn =
-            self.mistakes_by_verb.get(name).is_none_or(|count| count * STEPS_PER_MISTAKE < self.step);
-        if !is_of_agency || !has_turn || !self.verbs.contains(&snake_case(name)) {
+        let has_turn = self
+            .mistakes_by_transaction_type
+            .get(name)
+            .is_none_or(|count| count * STEPS_PER_MISTAKE < self.step);
+        if !is_of_agency || !has_turn || !self.transaction_types.contains(&snake_case(name)) {
             return None;
         }
         let at = self.next_entry();
-        match forecast(&mut self.state, at, transaction) {
+        match dry_run(&mut self.state, at, transaction) {
             Outcome::Done(events) => Some(events),
             Outcome::Refused(..) => None,
         }

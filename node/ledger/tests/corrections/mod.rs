@@ -42,8 +42,8 @@ fn env_number(name: &str, default: u64) -> u64 {
 }
 
 #[test]
-fn the_page_has_a_row_for_each_verb_of_an_agency() {
-    assert_eq!(Page::english().verbs(), page::verbs_of_agencies());
+fn the_page_has_a_row_for_each_transaction_type_of_an_agency() {
+    assert_eq!(Page::english().transaction_types(), page::transaction_types_of_agencies());
 }
 
 #[test]
@@ -65,9 +65,9 @@ fn every_mistake_has_the_way_back_that_the_page_names() {
     println!("seed {seed}; replay: CORRECTIONS_SEED={seed} CORRECTIONS_CASES={cases} {COMMAND}");
 
     let mut judge = Judge { page: Page::english(), tallies: BTreeMap::new(), findings: BTreeMap::new() };
-    let verbs = judge.page.verbs();
+    let transaction_types = judge.page.transaction_types();
     for number in 0..cases {
-        judge.play(seed.wrapping_add(number), &verbs);
+        judge.play(seed.wrapping_add(number), &transaction_types);
     }
     if cases >= CASES {
         // Further histories make up for verbs that happen to be rare with this seed.
@@ -78,12 +78,12 @@ fn every_mistake_has_the_way_back_that_the_page_names() {
             }
             judge.play(seed.wrapping_add(number), &rare);
         }
-        for (verb, gap) in judge.gaps() {
-            judge.findings.insert(format!("`{verb}` {gap}"), String::new());
+        for (transaction_type, gap) in judge.gaps() {
+            judge.findings.insert(format!("`{transaction_type}` {gap}"), String::new());
         }
     }
-    for (verb, Tally { mistakes, corrected, claims }) in &judge.tallies {
-        println!("{verb}: {mistakes} mistakes, {corrected} corrected; {claims:?}");
+    for (transaction_type, Tally { mistakes, corrected, claims }) in &judge.tallies {
+        println!("{transaction_type}: {mistakes} mistakes, {corrected} corrected; {claims:?}");
     }
 
     let unneeded = judge.unneeded_claims();
@@ -117,22 +117,23 @@ struct Judge {
 
 /// A mistake for which the page names no way back, with all that it has changed.
 struct Irreversible {
-    verb: String,
+    transaction_type: String,
     changes: Vec<Difference>,
 }
 
 impl Judge {
     /// Plays a history, in which these verbs count as mistakes.
-    fn play(&mut self, seed: u64, verbs: &BTreeSet<String>) {
+    fn play(&mut self, seed: u64, transaction_types: &BTreeSet<String>) {
         let replay = format!("  replay: CORRECTIONS_SEED={seed} CORRECTIONS_CASES=1 {COMMAND}");
         let mut irreversible: Vec<Irreversible> = Vec::new();
-        History::new(seed, verbs).play(|mut mistake| {
+        History::new(seed, transaction_types).play(|mut mistake| {
             let wanted = facts::observe(&mut mistake.without, None);
             // The history has gone on with its mistakes, and with all kinds of other transactions.
-            for Irreversible { verb, changes } in &irreversible {
+            for Irreversible { transaction_type, changes } in &irreversible {
                 if changes.iter().all(|change| change.is_absent_from(&wanted)) {
-                    let finding =
-                        format!("`{verb}` has no way back by the page, but a history has found one");
+                    let finding = format!(
+                        "`{transaction_type}` has no way back by the page, but a history has found one"
+                    );
                     self.findings.entry(finding).or_insert_with(|| replay.clone());
                 }
             }
@@ -152,7 +153,7 @@ impl Judge {
         replay: &str,
     ) -> Option<Irreversible> {
         let Mistake { transaction, events, delay_ms, mut without, mut with } = mistake;
-        let verb = snake_case(transaction.call.name());
+        let transaction_type = snake_case(transaction.call.name());
 
         let outcome = ways::correct(&transaction, &events, &without.state, &mut with);
         let mut happened = claims_of_transactions(&with);
@@ -169,35 +170,40 @@ impl Judge {
         }
         happened.extend(stays.iter().map(|difference| Claim::Stays(difference.aspect.into())));
 
-        let claimed = self.page.claims_with_inherited(&verb);
+        let claimed = self.page.claims_with_inherited(&transaction_type);
         for claim in happened.difference(&claimed).filter(|claim| !self.page.is_general(claim)) {
-            self.findings.entry(format!("the row of `{verb}` lacks {claim:?}")).or_insert_with(|| {
-                let mut lines = vec![format!("{:?} sends {:?}", transaction.caller, transaction.call)];
-                lines.push(format!("{delay_ms} ms later:"));
-                lines.extend(with.sent.iter().map(|(caller, call)| format!("{caller:?} sends {call:?}")));
-                lines.extend(outcome.iter().flat_map(|()| &stays).map(Difference::to_string));
-                lines.extend(outcome.as_ref().err().map(|blocked| format!("{blocked:?}")));
-                format!("  {}\n{replay}", lines.join("\n  "))
-            });
+            self.findings.entry(format!("the row of `{transaction_type}` lacks {claim:?}")).or_insert_with(
+                || {
+                    let mut lines = vec![format!("{:?} sends {:?}", transaction.caller, transaction.call)];
+                    lines.push(format!("{delay_ms} ms later:"));
+                    lines.extend(with.sent.iter().map(|(caller, call)| format!("{caller:?} sends {call:?}")));
+                    lines.extend(outcome.iter().flat_map(|()| &stays).map(Difference::to_string));
+                    lines.extend(outcome.as_ref().err().map(|blocked| format!("{blocked:?}")));
+                    format!("  {}\n{replay}", lines.join("\n  "))
+                },
+            );
         }
 
-        let tally = self.tallies.entry(verb.clone()).or_default();
+        let tally = self.tallies.entry(transaction_type.clone()).or_default();
         tally.mistakes += 1;
         tally.corrected +=
             usize::from(outcome.is_ok() && changes.iter().any(|change| !stays.contains(change)));
         for claim in happened {
             *tally.claims.entry(claim).or_default() += 1;
         }
-        (!page::has_way_back(&claimed) && !changes.is_empty()).then_some(Irreversible { verb, changes })
+        (!page::has_way_back(&claimed) && !changes.is_empty())
+            .then_some(Irreversible { transaction_type, changes })
     }
 
     /// The verbs that were not really done by mistake, or whose rows have not really come true, each with its gap.
     fn gaps(&self) -> BTreeMap<String, &'static str> {
-        let gap = |verb: &str| {
-            let Some(tally) = self.tallies.get(verb).filter(|tally| tally.mistakes >= MIN_MISTAKES) else {
+        let gap = |transaction_type: &str| {
+            let Some(tally) =
+                self.tallies.get(transaction_type).filter(|tally| tally.mistakes >= MIN_MISTAKES)
+            else {
                 return Some("was hardly ever done by mistake");
             };
-            let claimed = self.page.claims_with_inherited(verb);
+            let claimed = self.page.claims_with_inherited(transaction_type);
             if page::has_way_back(&claimed) {
                 (tally.corrected < MIN_CORRECTED)
                     .then_some("has a way back by the page, which has hardly ever worked")
@@ -206,14 +212,18 @@ impl Judge {
                 (!is_exact).then_some("has no way back by the page, but does not leave what the page says")
             }
         };
-        self.page.verbs().into_iter().filter_map(|verb| gap(&verb).map(|gap| (verb, gap))).collect()
+        self.page
+            .transaction_types()
+            .into_iter()
+            .filter_map(|transaction_type| gap(&transaction_type).map(|gap| (transaction_type, gap)))
+            .collect()
     }
 
     /// The verbs, senders, conditions and remainders that a row names, although no mistake has needed them.
     fn unneeded_claims(&self) -> Vec<String> {
         let mut unneeded = Vec::new();
         for Row { mistakes, claims, .. } in &self.page.rows {
-            let tallies = mistakes.iter().filter_map(|verb| self.tallies.get(verb));
+            let tallies = mistakes.iter().filter_map(|transaction_type| self.tallies.get(transaction_type));
             let happened: BTreeSet<Claim> = tallies.flat_map(|tally| tally.claims.keys().cloned()).collect();
             let describe = |claim| format!("the row of `{}` does not need {claim:?}", mistakes.join("`, `"));
             unneeded.extend(claims.difference(&happened).map(describe));
@@ -225,7 +235,7 @@ impl Judge {
 /// The verbs and the senders of a correction.
 fn claims_of_transactions(corrected: &LedgerCopy) -> BTreeSet<Claim> {
     let claims = |(caller, call): &(ledger::Caller, ledger::Call)| {
-        [Claim::Sender(page::kind_of(caller)), Claim::Verb(snake_case(call.name()))]
+        [Claim::Sender(page::kind_of(caller)), Claim::TransactionType(snake_case(call.name()))]
     };
     corrected.sent.iter().flat_map(claims).collect()
 }

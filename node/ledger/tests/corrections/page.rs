@@ -17,7 +17,7 @@ const SENDERS: [[&str; 2]; 4] =
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Claim {
     /// The way back may need this verb.
-    Verb(String),
+    TransactionType(String),
     /// It may need this kind of sender.
     Sender(&'static str),
     /// It works only under the condition with this label.
@@ -59,7 +59,7 @@ impl Page {
         let general = text.lines().filter(|line| line.starts_with("* ")).flat_map(labels).collect();
         let page = Page { rows, general, commands };
         let count: usize = page.rows.iter().map(|row| row.mistakes.len()).sum();
-        assert_eq!(page.verbs().len(), count, "{name} has two rows for one verb");
+        assert_eq!(page.transaction_types().len(), count, "{name} has two rows for one verb");
         for label in labels(&text) {
             assert!(text.contains(&format!("\n[{label}]: ")), "{name} does not define the link {label}");
         }
@@ -67,7 +67,7 @@ impl Page {
     }
 
     /// The verbs that have a row.
-    pub fn verbs(&self) -> BTreeSet<String> {
+    pub fn transaction_types(&self) -> BTreeSet<String> {
         self.rows.iter().flat_map(|row| row.mistakes.clone()).collect()
     }
 
@@ -77,9 +77,9 @@ impl Page {
     }
 
     /// All that the rows say about a mistake.
-    pub fn claims_with_inherited(&self, verb: &str) -> BTreeSet<Claim> {
-        let row = self.rows.iter().find(|row| row.mistakes.iter().any(|mistake| mistake == verb));
-        let row = row.unwrap_or_else(|| panic!("the page has no row for {verb}"));
+    pub fn claims_with_inherited(&self, transaction_type: &str) -> BTreeSet<Claim> {
+        let row = self.rows.iter().find(|row| row.mistakes.iter().any(|mistake| mistake == transaction_type));
+        let row = row.unwrap_or_else(|| panic!("the page has no row for {transaction_type}"));
         let inherited = row.inherits.iter().flat_map(|other| self.claims_with_inherited(other));
         inherited.chain(row.claims.iter().cloned()).collect()
     }
@@ -88,16 +88,16 @@ impl Page {
 impl Row {
     fn parse([mistakes, way, senders, conditions, stays]: [&str; 5]) -> Row {
         let senders = SENDERS.into_iter().filter(|words| words.iter().any(|word| senders.contains(word)));
-        let mut claims: BTreeSet<Claim> = verbs(way).map(Claim::Verb).collect();
+        let mut claims: BTreeSet<Claim> = transaction_types(way).map(Claim::TransactionType).collect();
         claims.extend(senders.map(|[english, _]| Claim::Sender(english)));
         claims.extend(labels(conditions).map(Claim::Condition));
         claims.extend(labels(stays).map(Claim::Stays));
-        Row { mistakes: verbs(mistakes).collect(), claims, inherits: labels(way).collect() }
+        Row { mistakes: transaction_types(mistakes).collect(), claims, inherits: labels(way).collect() }
     }
 }
 
 pub fn has_way_back(claims: &BTreeSet<Claim>) -> bool {
-    claims.iter().any(|claim| matches!(claim, Claim::Verb(_)))
+    claims.iter().any(|claim| matches!(claim, Claim::TransactionType(_)))
 }
 
 /// The word of the page for a sender.
@@ -112,16 +112,16 @@ pub fn kind_of(caller: &Caller) -> &'static str {
 }
 
 /// The verbs that the nation, a province or an agency may send, by the table of rights.
-pub fn verbs_of_agencies() -> BTreeSet<String> {
+pub fn transaction_types_of_agencies() -> BTreeSet<String> {
     let text = read_page("rules.md");
     let (_, table) =
         text.split_once("| transaction | national | province | agency |").expect("the table of rights");
     let rows = table_rows(table).filter(|cells| cells.iter().skip(1).take(3).any(|cell| !cell.is_empty()));
     // Programs send these, and the next one replaces a wrong one.
-    rows.flat_map(|cells| verbs(cells[0]))
-        .filter(|verb| {
+    rows.flat_map(|cells| transaction_types(cells[0]))
+        .filter(|transaction_type| {
             !["revise_bill", "report_export", "set_person_keys", "report_caught_up", "report_repeated"]
-                .contains(&&**verb)
+                .contains(&&**transaction_type)
         })
         .collect()
 }
@@ -149,7 +149,7 @@ fn table_rows(text: &str) -> impl Iterator<Item = Vec<&str>> {
 }
 
 /// The verbs in a cell. Other words in backticks are fields and values.
-fn verbs(cell: &str) -> impl Iterator<Item = String> + use<'_> {
+fn transaction_types(cell: &str) -> impl Iterator<Item = String> + use<'_> {
     let words = cell.split('`').skip(1).step_by(2);
     words.filter(|word| Call::NAMES.iter().any(|name| snake_case(name) == *word)).map(str::to_owned)
 }

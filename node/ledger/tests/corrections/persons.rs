@@ -32,8 +32,8 @@ pub fn keeper(state: &State, person: Person) -> Caller {
     Caller::Agency(state.offices(number(state, person)).account)
 }
 
-pub fn is_outside(state: &State, person: Person) -> bool {
-    state.keeps_outside(record(state, person).paying_area(), state.time())
+pub fn is_externally_held(state: &State, person: Person) -> bool {
+    state.holds_externally(record(state, person).paying_area(), state.time())
 }
 
 /// Credits an amount as a correction.
@@ -205,7 +205,7 @@ impl Correction<'_> {
             }
         }
         match left {
-            Some(amount) if !is_outside(&self.ledger.state, self.person) => {
+            Some(amount) if !is_externally_held(&self.ledger.state, self.person) => {
                 credit(self.ledger, self.person, amount)
             }
             Some(_) | None => Ok(()),

@@ -2,7 +2,7 @@
 
 use super::copy::{Attempt, Blocked, LedgerCopy, file};
 use super::facts::{late_returns, live_relations, persons};
-use super::persons::{insurer, is_outside, keeper, record};
+use super::persons::{insurer, is_externally_held, keeper, record};
 use ledger::command::{DeclineReason, Expiry};
 use ledger::rules::{
     AcceptOffer, DeclineApplication, DeclineOffer, DeclineRelation, FundQuota, ImportQuota, ImportRelation,
@@ -144,7 +144,7 @@ impl Correction<'_> {
             Some(at) if !state.policy.quotas_are_final => Expiry::At(at),
             Some(_) | None => Expiry::Never,
         };
-        let events = if is_outside(state, donor) {
+        let events = if is_externally_held(state, donor) {
             let reference = self.ledger.new_reference("GZ");
             self.ledger.send(
                 keeper(state, donor),
@@ -163,7 +163,7 @@ impl Correction<'_> {
     fn import(&mut self, amount: Fen) -> Attempt {
         let relation = self.relation;
         let keeper = keeper(&self.ledger.state, self.pair.donor);
-        if is_outside(&self.ledger.state, self.pair.donor) {
+        if is_externally_held(&self.ledger.state, self.pair.donor) {
             let reference = self.ledger.new_reference("GZ");
             self.ledger.send(
                 keeper,

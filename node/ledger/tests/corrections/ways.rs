@@ -2,7 +2,7 @@
 //! the relations that still differ from the wanted state.
 
 use super::copy::{Attempt, Blocked, LedgerCopy, file};
-use super::persons::{self, insurer, is_outside, keeper};
+use super::persons::{self, insurer, is_externally_held, keeper};
 use super::relations::{self, Pair};
 use super::{facts, ids, settings};
 use crate::random::world;
@@ -71,14 +71,14 @@ fn correct_person(
         }
         // The money of an account that is kept outside has only gone back to its own book.
         (Call::DebitAccount(_), Some(&Event::AccountDebited { person, amount, .. }))
-            if !is_outside(state, person) =>
+            if !is_externally_held(state, person) =>
         {
             persons::credit(ledger, person, amount)?;
         }
         (Call::Payout(_), Some(&Event::PaidOut { person, amount, .. })) => {
             ledger.send(keeper(state, person), ReturnPayout { person, amount, file: file() })?;
         }
-        (&Call::SetCoverage(SetCoverage { person, covered }), _) if is_outside(state, person) => {
+        (&Call::SetCoverage(SetCoverage { person, covered }), _) if is_externally_held(state, person) => {
             ledger.send(keeper(state, person), SetCoverage { person, covered: !covered })?;
         }
         _ => {}
@@ -144,7 +144,7 @@ fn ask_for_quota(
     expiry: Expiry,
 ) -> Attempt {
     let donor = Pair::of(wanted, &wanted.relations[relation]).donor;
-    if !wanted.policy.offers && !is_outside(wanted, donor) {
+    if !wanted.policy.offers && !is_externally_held(wanted, donor) {
         return Err(Blocked::Unless("would-wait"));
     }
     let is_possible =

@@ -142,7 +142,7 @@ impl Model {
         reference: Reference,
     ) -> Result<Event, Refusal> {
         let donor = self.relations[&relation].donor;
-        reasons.add_if(!self.is_outside(donor), Refusal::AccountInside);
+        reasons.add_if(!self.is_externally_held(donor), Refusal::AccountInside);
         reasons.add_if(self.booking_with_reference(donor, reference).is_some(), Refusal::ReferenceUsed);
         reasons.add_if(amount > self.pocket(Pocket::Income(donor)), Refusal::AmountOverflow);
         reasons.check()?;

@@ -12,8 +12,8 @@ impl Model {
     /// True for direct aid that only waits for a tick to end it.
     pub(super) fn is_ended_by_changeover(&self, relation: &Relation) -> bool {
         let stands = matches!(relation.phase, RelationPhase::Active | RelationPhase::Proposed);
-        let is_in_force = self.rule_level >= level::DIRECT_AID_ENDS_OUTSIDE;
-        is_in_force && stands && relation.direct.is_some() && self.is_outside(relation.donor)
+        let is_in_force = self.rule_level >= level::CHANGEOVER_ENDS_DIRECT_AID;
+        is_in_force && stands && relation.direct.is_some() && self.is_externally_held(relation.donor)
     }
 
     /// Ends direct aid among the next relations, in a tick.
@@ -39,12 +39,12 @@ impl Model {
 
     /// The number of relations that were examined for a province, if it needs more of them examined.
     fn examined_for(&self, province: Province) -> Option<usize> {
-        let is_outside = in_force(self.account_keeping.get(&province)?, self.now)?.outside;
+        let is_externally_held = in_force(self.account_keeping.get(&province)?, self.now)?.outside;
         let has_allowed_direct_aid =
             self.province_terms.get(&province)?.iter().any(|(_, terms)| terms.direct_aid);
         match self.direct_sweeps.get(&province) {
-            _ if self.rule_level < level::DIRECT_AID_ENDS_OUTSIDE
-                || !is_outside
+            _ if self.rule_level < level::CHANGEOVER_ENDS_DIRECT_AID
+                || !is_externally_held
                 || !has_allowed_direct_aid =>
             {
                 None

@@ -1,6 +1,6 @@
 //! Closed months, their lines, and the funds of provinces.
 
-use super::verbs::LineKey;
+use super::transaction_types::LineKey;
 use super::{Model, ObligationSums, Reasons, RuleResult, fen, level, total_owed};
 use ledger::command::{Caller, DisputeReason};
 use ledger::digest::Digest;

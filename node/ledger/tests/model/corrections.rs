@@ -1,7 +1,7 @@
 //! Corrections of deaths, payments, payouts, payments of clearing, funds and imports.
 
 use super::refunds::refundable;
-use super::verbs::LineKey;
+use super::transaction_types::LineKey;
 use super::{Insured, Model, Pocket, Reasons, RuleResult, fen, level};
 use ledger::command::{InsuranceStatus, Spend};
 use ledger::rules::*;
@@ -128,7 +128,7 @@ impl Model {
         let mut reasons = Reasons::new();
         reasons.add_if(self.insured(person).transfer.is_some(), Refusal::CaseOpen);
         reasons.add_if(self.insured(person).account.is_none(), Refusal::AccountMissing);
-        reasons.add_if(self.is_outside(person), Refusal::AccountOutside);
+        reasons.add_if(self.is_externally_held(person), Refusal::AccountOutside);
         let recalled = self.check_amount(reasons, params.clone(), amount)?;
         self.move_money(recalled, Pocket::PaidOut(person), Pocket::Available(person));
         Ok(vec![Event::PayoutReturned { person, amount, available: fen(self.available(person)), file }])

@@ -14,7 +14,7 @@ impl Model {
         let mut reasons = Reasons::new();
         reasons.add_if(insured.life.uncovered.is_none() == covered, Refusal::StatusUnchanged);
         reasons.add_if(insured.account.is_none(), Refusal::AccountMissing);
-        reasons.add_if(!self.is_outside(person), Refusal::AccountInside);
+        reasons.add_if(!self.is_externally_held(person), Refusal::AccountInside);
         reasons.check()?;
         self.insured_mut(person).life.uncovered = if covered { None } else { Some(at) };
         Ok(vec![Event::CoverageSet { person, area, covered }])

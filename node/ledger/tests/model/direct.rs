@@ -114,7 +114,7 @@ impl Model {
         let beneficiary = self.insured(relation.beneficiary);
         Some(match self.check_donor(donor, true) {
             Err(reason) => reason,
-            Ok(()) if self.is_outside(relation.donor) => Refusal::AccountOutside,
+            Ok(()) if self.is_externally_held(relation.donor) => Refusal::AccountOutside,
             Ok(()) if !self.allows_direct_aid(donor, beneficiary) => Refusal::DirectNotAllowed,
             Ok(()) if self.usable(relation.donor, None) == 0 => Refusal::BalanceExceeded,
             Ok(()) if self.above_floor(relation.donor) == 0 => Refusal::BelowFloor,

@@ -96,9 +96,9 @@ impl Model {
         let may_leave_money = insurance == Insurance::Resident && (ended || !moves);
         let stranded = elsewhere && !may_leave_money;
         // A province that keeps the account outside keeps the money, too. All of it must be free in this step.
-        let money_stays_outside =
-            self.is_outside(person) && self.open_relations(person).len() <= MAX_RELEASES_PER_STEP;
-        let stays_behind = stranded && !money_stays_outside;
+        let money_stays_in_book =
+            self.is_externally_held(person) && self.open_relations(person).len() <= MAX_RELEASES_PER_STEP;
+        let stays_behind = stranded && !money_stays_in_book;
         reasons.add_if(stays_behind && !self.may_leave_account(&insured), Refusal::TransferNeeded);
         reasons.add_if(stranded && !stays_behind && self.must_stay(person), Refusal::MoneyRetained);
         reasons.check()?;
@@ -166,7 +166,7 @@ impl Model {
             let is_job = self.rule_level >= level::NEW_JOB_IS_A_MOVE
                 && insured.insurance == Insurance::Employee
                 && insured.account == Some(insured.area)
-                && self.is_outside(person);
+                && self.is_externally_held(person);
             let is_home =
                 self.rule_level >= level::RESIDENTS_MOVE && insured.insurance == Insurance::Resident;
             (is_job || is_home)
@@ -211,8 +211,9 @@ impl Model {
             let mut reasons = Reasons::new();
             reasons.check_insured(&insured);
             reasons.add_if(self.has_open_hold(person), Refusal::HoldOpen);
-            let money_stays_outside = self.is_outside(person) && relations.len() <= MAX_RELEASES_PER_STEP;
-            let stays_behind = stranded && !money_stays_outside;
+            let money_stays_in_book =
+                self.is_externally_held(person) && relations.len() <= MAX_RELEASES_PER_STEP;
+            let stays_behind = stranded && !money_stays_in_book;
             reasons.add_if(stays_behind && !self.may_leave_account(&insured), Refusal::TransferNeeded);
             reasons.add_if(stranded && !stays_behind && self.must_stay(person), Refusal::MoneyRetained);
             reasons.check()?;

@@ -26,7 +26,7 @@ impl Model {
             ) => {
                 let donor = self.relations[relation].donor;
                 let max_amount = self.largest_raise(self.insured(donor)).unwrap_or(u64::MAX);
-                at_most(if self.is_outside(donor) {
+                at_most(if self.is_externally_held(donor) {
                     max_amount
                 } else {
                     max_amount.min(self.above_floor(donor))

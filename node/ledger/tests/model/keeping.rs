@@ -77,7 +77,7 @@ impl Model {
     }
 
     /// True if the person has an account that is kept outside now.
-    pub fn is_outside(&self, person: Person) -> bool {
+    pub fn is_externally_held(&self, person: Person) -> bool {
         let account = self.persons.get(&person).and_then(|insured| insured.account);
         account.is_some_and(|area| self.outside_keeping(area).is_some())
     }
@@ -167,7 +167,7 @@ impl Model {
     /// Leaves the money of an account that is kept outside in its province's book.
     pub(super) fn return_to_province(&mut self, at: Position, person: Person) -> Vec<Event> {
         match self.available(person) {
-            amount @ 1.. if self.is_outside(person) => {
+            amount @ 1.. if self.is_externally_held(person) => {
                 vec![self.book_debit(at, person, amount, DebitReason::Returned, None)]
             }
             _ => vec![],

@@ -26,7 +26,7 @@ pub const TERMINATION_REASONS: u16 = 5;
 pub const UNDO_AFTER_QUOTA_ENDED: u16 = 5;
 
 pub const BILLS_STAY_TAKEN: u16 = 6;
-pub const DIRECT_AID_ENDS_OUTSIDE: u16 = 6;
+pub const CHANGEOVER_ENDS_DIRECT_AID: u16 = 6;
 pub const FREEZE_OUTLASTS_CHANGE: u16 = 6;
 pub const FUND_GUARANTEE: u16 = 6;
 pub const JOIN_KEEPS_INSURANCE: u16 = 6;

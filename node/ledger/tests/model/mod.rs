@@ -44,9 +44,9 @@ mod spending;
 mod suspensions;
 mod terms;
 mod tick;
+mod transaction_types;
 mod transfers;
 mod undoing;
-mod verbs;
 mod withdrawals;
 mod wrong_ids;
 
@@ -75,7 +75,7 @@ pub use obligations::{ObligationSums, Obligations, Tallies, Tally, total_owed};
 pub use pockets::Pocket;
 pub use reasons::Reasons;
 pub use records::{HoldRecord, HoldState, Leg, PaymentRecord};
-pub use rights::is_counter_verb;
+pub use rights::is_sent_at_counter;
 
 /// The result of a verb: its events, or the reason for a refusal.
 pub type RuleResult = Result<Vec<Event>, Refusal>;

@@ -25,7 +25,7 @@ impl Model {
             name.is_some_and(|name| self.booking_with_reference(person, name).is_some()),
             Refusal::ReferenceUsed,
         );
-        reasons.add_if(self.is_outside(person), Refusal::AccountOutside);
+        reasons.add_if(self.is_externally_held(person), Refusal::AccountOutside);
         let is_open = insured.account.is_some_and(|area| self.has_not_chosen(area.province()));
         reasons.add_if(is_open, Refusal::KeepingNotChosen);
         reasons.add_if(amount > self.pocket(Pocket::Income(person)), Refusal::AmountOverflow);
@@ -72,7 +72,7 @@ impl Model {
         if insured.account.is_none() {
             return reasons.refuse(Refusal::AccountMissing);
         }
-        reasons.add_if(self.is_outside(person), Refusal::AccountOutside);
+        reasons.add_if(self.is_externally_held(person), Refusal::AccountOutside);
         let dead = insured.status == InsuranceStatus::Deceased;
         let fits = match reason {
             PayoutReason::Estate => dead,

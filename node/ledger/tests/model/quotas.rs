@@ -115,7 +115,7 @@ impl Model {
         let expiry = params.expiry;
         let mut reasons = self.check_quota_request(id, amount, expiry)?;
         let donor = self.relations[&id].donor;
-        if self.is_outside(donor) {
+        if self.is_externally_held(donor) {
             return self.apply_for_quota(at, caller, reasons, id, amount, expiry);
         }
         reasons.add_if(amount > self.usable(donor, None), Refusal::BalanceExceeded);
@@ -213,7 +213,7 @@ impl Model {
     pub(super) fn import_quota(&mut self, id: RelationId, amount: u64) -> RuleResult {
         let mut reasons = self.check_import(id, amount)?;
         let donor = self.relations[&id].donor;
-        reasons.add_if(self.is_outside(donor), Refusal::AccountOutside);
+        reasons.add_if(self.is_externally_held(donor), Refusal::AccountOutside);
         reasons.add_if(amount > self.usable(donor, None), Refusal::BalanceExceeded);
         reasons.check()?;
         Ok(vec![self.freeze_imported(id, amount)])

@@ -377,7 +377,7 @@ impl Model {
         }
         self.relation_mut(id).phase = RelationPhase::Released(cause);
         let is_named =
-            self.rule_level >= level::RELEASE_NAMES_RETAINED && frozen > 0 && self.is_outside(donor);
+            self.rule_level >= level::RELEASE_NAMES_RETAINED && frozen > 0 && self.is_externally_held(donor);
         let parts =
             self.retained(donor).filter(|part| is_named && part.relation == Some(id) && part.in_account > 0);
         let retained = parts.map(|part| part.until).max();

@@ -112,8 +112,8 @@ impl Model {
         let forgotten = |time: u64| time.max(self.now.0) + self.policy().request_window_ms + 1;
         let until = Stamp(request_ms.map_or(week, forgotten).min(week));
         for (person, relation, amount, to) in self.receivers(refund) {
-            let applies =
-                self.rule_level >= level::RETENTION && (request_ms.is_none() || self.is_outside(person));
+            let applies = self.rule_level >= level::RETENTION
+                && (request_ms.is_none() || self.is_externally_held(person));
             if applies && self.retained(person).count() < MAX_RETAINED {
                 let in_quota = if matches!(to, Destination::Quota(_)) { amount } else { 0 };
                 let in_account = amount - in_quota;
@@ -182,8 +182,9 @@ impl Model {
             insured.life.retained.retain(|retained| retained.counts(now));
         }
         due.sort();
-        let told =
-            due.into_iter().filter(|(.., person)| self.is_outside(*person) && self.removable(*person) > 0);
+        let told = due
+            .into_iter()
+            .filter(|(.., person)| self.is_externally_held(*person) && self.removable(*person) > 0);
         told.map(|(.., person)| Event::RetentionEnded { person, amount: fen(self.removable(person)) })
             .collect()
     }

@@ -33,7 +33,7 @@ pub(super) fn as_agency(caller: &Caller) -> Option<Caller> {
 }
 
 /// True for the requests of persons about wallets, relations and quotas. Agencies take them at their counters.
-pub fn is_counter_verb(call: &Call) -> bool {
+pub fn is_sent_at_counter(call: &Call) -> bool {
     matches!(
         call,
         Call::ActivateWallet(_)

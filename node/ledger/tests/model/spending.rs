@@ -185,7 +185,7 @@ impl Model {
         };
         let reasons = [
             (!direct && self.is_uncovered(donor), Refusal::QuotaUncovered),
-            (direct && self.is_outside(relation.donor), Refusal::AccountOutside),
+            (direct && self.is_externally_held(relation.donor), Refusal::AccountOutside),
             (direct && !self.allows_direct_aid(donor, beneficiary), Refusal::DirectNotAllowed),
             (!self.are_open_between(area, demand.area), Refusal::AreaClosed),
             (!direct && !open, Refusal::QuotaClosed),
@@ -205,8 +205,8 @@ impl Model {
             && status != InsuranceStatus::Frozen
             && insured.transfer.is_none()
             && !insured.is_suspended();
-        let is_outside = demand.use_own && self.is_outside(demand.person);
-        let own_available = if usable && !is_outside { self.usable(demand.person, None) } else { 0 };
+        let is_externally_held = demand.use_own && self.is_externally_held(demand.person);
+        let own_available = if usable && !is_externally_held { self.usable(demand.person, None) } else { 0 };
         let mut remaining = demand.amount;
         let mut own = 0;
         if own_first {
@@ -264,7 +264,7 @@ impl Model {
             && insured.account.is_some()
             && !usable
             && self.rule_level >= level::SHORTFALL_REASONS;
-        let reason = if is_outside {
+        let reason = if is_externally_held {
             Refusal::AccountOutside
         } else if insured.transfer.is_some() {
             Refusal::CaseOpen
@@ -273,7 +273,8 @@ impl Model {
         } else {
             Refusal::AccountFrozen
         };
-        let own_skipped = ((is_outside || is_frozen) && (own_first || remaining > 0)).then_some(reason);
+        let own_skipped =
+            ((is_externally_held || is_frozen) && (own_first || remaining > 0)).then_some(reason);
         Split { own, own_first, legs, cash: remaining, skipped, own_skipped }
     }
 

@@ -1,7 +1,7 @@
 //! Random calls of verbs that need no preparation, from the names of their fields.
 
 use super::world::{amount, area, institution, province};
-use super::{RequestPlan, Sender, Verb};
+use super::{RequestPlan, Sender, TransactionType};
 use crate::fields::{self, Result, Source};
 use crate::model::Model;
 use ledger::{Call, Caller, MedType};
@@ -12,7 +12,7 @@ struct Picks<'a> {
     sender: &'a Sender,
     model: &'a Model,
     /// The number of the verb, for a call.
-    verb: usize,
+    transaction_type: usize,
     picks: std::iter::Cycle<std::array::IntoIter<u8, 8>>,
     /// The parties that the fields name.
     parties: Vec<Caller>,
@@ -20,18 +20,23 @@ struct Picks<'a> {
 
 impl Sender {
     pub(super) fn by_fields(&mut self, model: &Model, plan: &RequestPlan) -> (Caller, Call) {
-        let [.., verb_pick, caller_pick, _] = plan.picks;
-        let plain_verbs: Vec<usize> =
-            (0..Call::NAMES.len()).filter(|verb| Verb::numbered(*verb) == Verb::Plain).collect();
-        let verb = match plan.verb {
-            Verb::Plain => plain_verbs[usize::from(verb_pick) % plain_verbs.len()],
-            verb => Call::NAMES.iter().position(|name| *name == format!("{verb:?}")).expect("a verb"),
+        let [.., type_pick, caller_pick, _] = plan.picks;
+        let plain_transaction_types: Vec<usize> = (0..Call::NAMES.len())
+            .filter(|transaction_type| TransactionType::numbered(*transaction_type) == TransactionType::Plain)
+            .collect();
+        let transaction_type = match plan.transaction_type {
+            TransactionType::Plain => {
+                plain_transaction_types[usize::from(type_pick) % plain_transaction_types.len()]
+            }
+            transaction_type => {
+                Call::NAMES.iter().position(|name| *name == format!("{transaction_type:?}")).expect("a verb")
+            }
         };
         let picks = plan.picks.into_iter().cycle();
-        let mut picks = Picks { sender: self, model, verb, picks, parties: vec![] };
+        let mut picks = Picks { sender: self, model, transaction_type, picks, parties: vec![] };
         let call: Call = fields::build(&mut picks).expect("a value for every field");
         // Nodes keep a verb of a later level out of the log.
-        if plan.verb == Verb::Plain && call.level() > model.rule_level {
+        if plan.transaction_type == TransactionType::Plain && call.level() > model.rule_level {
             return (Caller::Node, Call::Tick(ledger::rules::Tick));
         }
         let others = [
@@ -51,8 +56,13 @@ impl Sender {
 impl Sender {
     /// An arbitrary value of a type.
     pub(super) fn any<T: for<'de> Deserialize<'de>>(&self, model: &Model, pick: u8) -> T {
-        let mut picks =
-            Picks { sender: self, model, verb: 0, picks: [pick; 8].into_iter().cycle(), parties: vec![] };
+        let mut picks = Picks {
+            sender: self,
+            model,
+            transaction_type: 0,
+            picks: [pick; 8].into_iter().cycle(),
+            parties: vec![],
+        };
         fields::build(&mut picks).expect("a value for every field")
     }
 }
@@ -115,8 +125,8 @@ impl Source for Picks<'_> {
     }
 
     fn choice(&mut self, _: &str, variants: &'static [&'static str]) -> Result<usize> {
-        let verb = self.verb;
-        Ok(if variants == Call::NAMES { verb } else { usize::from(self.pick()) % variants.len() })
+        let transaction_type = self.transaction_type;
+        Ok(if variants == Call::NAMES { transaction_type } else { usize::from(self.pick()) % variants.len() })
     }
 
     fn length(&mut self, _: &str) -> usize {

@@ -1,7 +1,7 @@
 //! Random calls about closed months and funds.
 
 use super::world::{amount, area, province};
-use super::{RequestPlan, Sender, Verb};
+use super::{RequestPlan, Sender, TransactionType};
 use crate::model::Model;
 use ledger::command::DisputeReason;
 use ledger::rules::{
@@ -13,8 +13,8 @@ use ledger::{Area, Call, Caller, Fen, FileNumber, Sum};
 
 impl Sender {
     pub(super) fn clearing_call(&mut self, model: &Model, plan: &RequestPlan) -> (Caller, Call) {
-        match plan.verb {
-            Verb::ClosePeriod => {
+        match plan.transaction_type {
+            TransactionType::ClosePeriod => {
                 let [month_pick, ..] = plan.picks;
                 let month = match month_pick {
                     0..200 => model.first_open_month,
@@ -24,7 +24,7 @@ impl Sender {
                 };
                 return (Caller::National, Call::ClosePeriod(ClosePeriod { month }));
             }
-            Verb::FundPrepayment => {
+            TransactionType::FundPrepayment => {
                 let [province_pick, amount_pick, part_pick, ..] = plan.picks;
                 let province = province(if province_pick > 250 { 9 } else { province_pick % 8 });
                 let fund = model.funds.get(&province).copied().unwrap_or_default();
@@ -37,7 +37,7 @@ impl Sender {
                     Call::FundPrepayment(FundPrepayment { province, amount }),
                 );
             }
-            Verb::AdjustPrepayment => {
+            TransactionType::AdjustPrepayment => {
                 let [province_pick, size_pick, ..] = plan.picks;
                 let province = province(if province_pick > 250 { 9 } else { province_pick % 8 });
                 let size = [0, 100, 1_000, 5_000, 20_000, 100_000][usize::from(size_pick) % 6];
@@ -47,7 +47,7 @@ impl Sender {
             _ => {}
         }
         let [line_pick, line_kind_pick, side_pick, variation, amount_pick, ..] = plan.picks;
-        let pays = plan.verb == Verb::PayClearing;
+        let pays = plan.transaction_type == TransactionType::PayClearing;
         let is_wanted = |line: &ClearingRecord| {
             let both = line.payer_confirmed && line.payee_confirmed;
             variation > 150 || if pays { both && line.paid < line.amount } else { !both }
@@ -55,21 +55,21 @@ impl Sender {
         let (month, payer, payee) = self.line(model, line_pick, line_kind_pick, is_wanted);
         let known = model.lines.get(&(month, payer, payee));
         let side = if side_pick < 128 { payer } else { payee };
-        match plan.verb {
-            Verb::ConfirmClearing => {
+        match plan.transaction_type {
+            TransactionType::ConfirmClearing => {
                 let amount = known.map_or(Sum::ZERO, |line| line.amount);
                 let amount = if variation > 230 { Sum::new(amount.get() + 1) } else { amount };
                 let call = Call::ConfirmClearing(ConfirmClearing { month, payer, payee, amount });
                 (Caller::Province(side.province()), call)
             }
-            Verb::DisputeClearing => {
+            TransactionType::DisputeClearing => {
                 let number = if variation % 2 == 0 { "D-1" } else { "豫医保异〔2026〕3号" };
                 let reason = DisputeReason::SumDiffers;
                 let file = FileNumber::new(number).expect("a number");
                 let call = Call::DisputeClearing(DisputeClearing { month, payer, payee, reason, file });
                 (Caller::Province(side.province()), call)
             }
-            Verb::PayClearing => {
+            TransactionType::PayClearing => {
                 let outstanding = known.map_or(0, |line| line.amount.get() - line.paid.get());
                 let amount = self.pick_part(outstanding as u64, amount_pick);
                 (

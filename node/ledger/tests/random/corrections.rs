@@ -2,7 +2,7 @@
 
 use super::insurance::area_in_same_province;
 use super::world::{area, file, institution, person, province};
-use super::{RequestPlan, Sender, Verb};
+use super::{RequestPlan, Sender, TransactionType};
 use crate::model::{Model, Pocket};
 use ledger::command::InsuranceStatus;
 use ledger::rules::*;
@@ -51,12 +51,12 @@ impl Sender {
                 .unwrap_or_else(|| self.pick_person(model, subject_pick))
         };
         let is_dead = |model: &Model, id| model.insured(id).status == InsuranceStatus::Deceased;
-        match plan.verb {
-            Verb::ReplaceId => {
+        match plan.transaction_type {
+            TransactionType::ReplaceId => {
                 let (by, replacement) = self.replacement(model, plan);
                 (by, replacement.into())
             }
-            Verb::FreeId => {
+            TransactionType::FreeId => {
                 let [_, kind_pick, ..] = plan.picks;
                 let (by, ReplaceId { person, new_id, .. }) = self.replacement(model, plan);
                 let renamed = usually(&|model, id| model.current_id(id) != id);
@@ -68,36 +68,38 @@ impl Sender {
                 };
                 (by, FreeId { id, new_id, file }.into())
             }
-            Verb::UndoJoin => {
+            TransactionType::UndoJoin => {
                 let person = model.current_id(usually(&|model, id| model.last_joined(id).is_some()));
                 (corrector(model, person, caller_pick), UndoJoin { person, file }.into())
             }
-            Verb::DateDeath => {
+            TransactionType::DateDeath => {
                 let [_, day_pick, ..] = plan.picks;
                 let person = usually(&is_dead);
                 let day = Day(model.now.day().0 + 1 - [0, 1, 1, 2, 30, 31, 32][usize::from(day_pick) % 7]);
                 (agency_of(home(person)), DateDeath { person, day, file }.into())
             }
-            Verb::RevokeDeath => {
+            TransactionType::RevokeDeath => {
                 let person = usually(&is_dead);
                 (Caller::Province(home(person).province()), RevokeDeath { person, file }.into())
             }
-            Verb::Recover => {
-                let (_, refund) =
-                    self.spending_call(model, &RequestPlan { verb: Verb::Refund, ..plan.clone() });
+            TransactionType::Recover => {
+                let (_, refund) = self.spending_call(
+                    model,
+                    &RequestPlan { transaction_type: TransactionType::Refund, ..plan.clone() },
+                );
                 let Call::Refund(Refund { payment, amount }) = refund else { panic!("a refund") };
                 let paid = model.payments.get(&payment).map_or(area(0), |record| record.area);
                 let by = agency_of(if file_pick < 200 { model.counts_as(paid) } else { paid });
                 (by, Recover { payment, amount, file }.into())
             }
-            Verb::MoveInstitution => {
+            TransactionType::MoveInstitution => {
                 let [_, area_pick, ..] = plan.picks;
                 let institution = institution(subject_pick);
                 let near = model.institutions.get(&institution).map_or(area(0), |code| code.area);
                 let area = area_in_same_province(near, area_pick);
                 (Caller::Province(area.province()), MoveInstitution { institution, area, file }.into())
             }
-            Verb::ReplaceInstitution => {
+            TransactionType::ReplaceInstitution => {
                 let [_, successor_pick, pair_pick, ..] = plan.picks;
                 // Only the first and the last institution are of one kind and province.
                 let [institution, successor] =
@@ -107,7 +109,7 @@ impl Sender {
                 let by = Caller::Province(institution.province().expect("a province"));
                 (by, ReplaceInstitution { institution, successor, file }.into())
             }
-            Verb::MergeArea => {
+            TransactionType::MergeArea => {
                 let [_, pool_kind_pick, pool_pick, ..] = plan.picks;
                 let pool = if pool_kind_pick < 230 {
                     area_in_same_province(area(subject_pick), pool_pick)
@@ -119,13 +121,13 @@ impl Sender {
                 let by = if caller_pick < 128 { Caller::National } else { Caller::Province(area.province()) };
                 (by, MergeArea { area, pool, month, file }.into())
             }
-            Verb::ReturnPayout => {
+            TransactionType::ReturnPayout => {
                 let [_, amount_pick, ..] = plan.picks;
                 let person = usually(&|model, id| model.pocket(Pocket::PaidOut(id)) > 0);
                 let amount = self.pick_part(model.pocket(Pocket::PaidOut(person)), amount_pick);
                 (agency_of(keeper(person)), ReturnPayout { person, amount, file }.into())
             }
-            Verb::RecallClearing => {
+            TransactionType::RecallClearing => {
                 let [_, line_kind_pick, amount_pick, ..] = plan.picks;
                 let (month, payer, payee) = self
                     .line(model, subject_pick, line_kind_pick, |line| variation > 220 || line.paid.get() > 0);
@@ -136,7 +138,7 @@ impl Sender {
                     RecallClearing { month, payer, payee, amount, file }.into(),
                 )
             }
-            Verb::ConfirmRecall => {
+            TransactionType::ConfirmRecall => {
                 let [_, line_kind_pick, amount_pick, ..] = plan.picks;
                 let (month, payer, payee) = self.line(model, subject_pick, line_kind_pick, |line| {
                     variation > 220 || line.recall.is_some()
@@ -148,7 +150,7 @@ impl Sender {
                 );
                 (Caller::Province(payee.province()), ConfirmRecall { month, payer, payee, amount }.into())
             }
-            Verb::RecallPrepayment => {
+            TransactionType::RecallPrepayment => {
                 let [_, amount_pick, ..] = plan.picks;
                 let province = province(if subject_pick > 250 { 9 } else { subject_pick % 8 });
                 let balance = model.funds.get(&province).map_or(0, |fund| fund.balance.get());
@@ -157,7 +159,7 @@ impl Sender {
                 let amount = self.pick_part(if variation < 128 { free } else { balance }, amount_pick);
                 (Caller::Province(province), RecallPrepayment { province, amount, file }.into())
             }
-            Verb::RecallImport => {
+            TransactionType::RecallImport => {
                 let [_, partial_pick, amount_pick, ..] = plan.picks;
                 let imported = model
                     .relations

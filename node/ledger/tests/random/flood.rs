@@ -38,7 +38,7 @@ impl Sender {
             }
             11 => return self.payments(model, pick),
             12 if pick < 128 => return self.applications(model, pick),
-            12 => return (0..257).flat_map(|_| self.keep_accounts_outside(model, area(6))).collect(),
+            12 => return (0..257).flat_map(|_| self.hold_accounts_externally(model, area(6))).collect(),
             13 if pick < 128 => return self.ids(model, pick),
             _ if pick == 110 => return self.mergers(model, pick),
             4..7 => return self.offers(model, pick),
@@ -71,7 +71,7 @@ impl Sender {
     }
 
     /// Lets the province of an area keep its accounts outside from now on.
-    fn keep_accounts_outside(&mut self, model: &Model, home_area: Area) -> Vec<Transaction> {
+    fn hold_accounts_externally(&mut self, model: &Model, home_area: Area) -> Vec<Transaction> {
         if model.begun.is_none() {
             return vec![];
         }
@@ -94,7 +94,7 @@ impl Sender {
             .filter(|(_, relation)| relation.phase == RelationPhase::Active && relation.direct.is_none());
         let mut sent = vec![];
         for (relation, record) in active.skip(usize::from(pick / 16 % 2)).take(3) {
-            sent.extend(self.keep_accounts_outside(model, model.insured(record.donor).area));
+            sent.extend(self.hold_accounts_externally(model, model.insured(record.donor).area));
             let amount = Fen::new(1).expect("an amount");
             let expiry = Expiry::Never;
             let call = Call::SetQuota(SetQuota { relation: *relation, amount, expiry });
@@ -216,7 +216,7 @@ impl Sender {
             1 => Call::TerminateInsurance(TerminateInsurance { person: donor, reason: Termination::Other }),
             // So much money cannot be left behind in one step.
             5 => {
-                sent.extend(self.keep_accounts_outside(model, home_area));
+                sent.extend(self.hold_accounts_externally(model, home_area));
                 sent.push(self.new_transaction(agency, stopped));
                 by = Caller::Agency(far);
                 EnrolPerson { person: donor, insurance: Insurance::Employee, area: far, retired: false }

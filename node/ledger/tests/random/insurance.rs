@@ -1,7 +1,7 @@
 //! Random calls about insured persons.
 
 use super::world::{PERSON_COUNT, amount, area, person};
-use super::{RequestPlan, Sender, Verb};
+use super::{RequestPlan, Sender, TransactionType};
 use crate::model::{Insured, Model};
 use ledger::command::{Insurance, InsuranceStatus, PayoutReason};
 use ledger::rules::*;
@@ -25,14 +25,14 @@ pub(super) fn has_left_account(insured: &Insured) -> bool {
 impl Sender {
     pub(super) fn insurance_call(&mut self, model: &Model, plan: &RequestPlan) -> (Caller, Call) {
         let [person_pick, variation, value_pick, caller_pick, ..] = plan.picks;
-        match plan.verb {
-            Verb::EnrolPerson => return self.enrol(model, plan),
-            Verb::AcceptTransfer => return self.transfer_step(model, plan, CaseState::Applied),
-            Verb::SendTransfer => return self.transfer_step(model, plan, CaseState::Accepted),
-            Verb::ReceiveTransfer => return self.transfer_step(model, plan, CaseState::Sent),
-            Verb::CompleteTransfer => return self.transfer_step(model, plan, CaseState::Received),
-            Verb::AbandonTransfer => return self.transfer_step(model, plan, CaseState::Applied),
-            Verb::FailTransfer => return self.transfer_step(model, plan, CaseState::Sent),
+        match plan.transaction_type {
+            TransactionType::EnrolPerson => return self.enrol(model, plan),
+            TransactionType::AcceptTransfer => return self.transfer_step(model, plan, CaseState::Applied),
+            TransactionType::SendTransfer => return self.transfer_step(model, plan, CaseState::Accepted),
+            TransactionType::ReceiveTransfer => return self.transfer_step(model, plan, CaseState::Sent),
+            TransactionType::CompleteTransfer => return self.transfer_step(model, plan, CaseState::Received),
+            TransactionType::AbandonTransfer => return self.transfer_step(model, plan, CaseState::Applied),
+            TransactionType::FailTransfer => return self.transfer_step(model, plan, CaseState::Sent),
             _ => {}
         }
         let mut person = self.pick_person(model, person_pick);
@@ -44,21 +44,21 @@ impl Sender {
                 person = found;
             }
         };
-        match plan.verb {
-            Verb::ActivateWallet => prefer(variation, &|insured| !insured.wallet_active),
-            Verb::SetInsuranceStatus => prefer(variation, &|insured| {
+        match plan.transaction_type {
+            TransactionType::ActivateWallet => prefer(variation, &|insured| !insured.wallet_active),
+            TransactionType::SetInsuranceStatus => prefer(variation, &|insured| {
                 let waits = [InsuranceStatus::Stopped, InsuranceStatus::Arrears, InsuranceStatus::Frozen];
                 waits.contains(&insured.status) && insured.transfer.is_none()
                     || variation > 100 && insured.is_insured()
             }),
-            Verb::ApplyTransfer if fetches_account => prefer(0, &has_left_account),
-            Verb::ApplyTransfer => prefer(variation, &|insured| {
+            TransactionType::ApplyTransfer if fetches_account => prefer(0, &has_left_account),
+            TransactionType::ApplyTransfer => prefer(variation, &|insured| {
                 insured.status == InsuranceStatus::Stopped
                     && insured.insurance == Insurance::Employee
                     && insured.transfer.is_none()
                     && !insured.retired
             }),
-            Verb::Payout => prefer(variation, &|insured| {
+            TransactionType::Payout => prefer(variation, &|insured| {
                 insured.retired
                     || insured.failed_transfer.is_some()
                     || matches!(insured.status, InsuranceStatus::Terminated | InsuranceStatus::Deceased)
@@ -71,19 +71,19 @@ impl Sender {
             0..40 => Caller::Province(home_area.province()),
             _ => Caller::Agency(home_area),
         };
-        let call = match plan.verb {
-            Verb::CreditAccount => Call::CreditAccount(CreditAccount {
+        let call = match plan.transaction_type {
+            TransactionType::CreditAccount => Call::CreditAccount(CreditAccount {
                 person,
                 amount: amount(variation),
                 period: Stamp(self.stamp).month(),
             }),
-            Verb::ActivateWallet => {
+            TransactionType::ActivateWallet => {
                 return (Caller::Person(person), Call::ActivateWallet(ActivateWallet { person }));
             }
-            Verb::DeactivateWallet => {
+            TransactionType::DeactivateWallet => {
                 return (Caller::Person(person), Call::DeactivateWallet(DeactivateWallet { person }));
             }
-            Verb::SetInsuranceStatus => {
+            TransactionType::SetInsuranceStatus => {
                 let status = match value_pick {
                     0..90 => InsuranceStatus::Normal,
                     90..180 => InsuranceStatus::Stopped,
@@ -94,8 +94,8 @@ impl Sender {
                 };
                 Call::SetInsuranceStatus(SetInsuranceStatus { person, status })
             }
-            Verb::Payout => self.payout(model, person, plan),
-            Verb::MoveWithinProvince => {
+            TransactionType::Payout => self.payout(model, person, plan),
+            TransactionType::MoveWithinProvince => {
                 let to = if variation < 200 {
                     area_in_same_province(home_area, value_pick)
                 } else {
@@ -106,7 +106,7 @@ impl Sender {
                     if caller_pick < if is_stopped { 180 } else { 20 } { Caller::Agency(to) } else { agency };
                 return (by, Call::MoveWithinProvince(MoveWithinProvince { person, to }));
             }
-            Verb::ApplyTransfer => {
+            TransactionType::ApplyTransfer => {
                 let to = if value_pick < 235 { area(value_pick % 8) } else { area(value_pick) };
                 let to = if fetches_account && variation < 230 { home_area } else { to };
                 let by = match (caller_pick, insured.and_then(|insured| insured.account)) {
@@ -196,8 +196,8 @@ impl Sender {
     /// A step of a transfer, usually of one that is ready for it.
     fn transfer_step(&mut self, model: &Model, plan: &RequestPlan, state: CaseState) -> (Caller, Call) {
         let [case_kind_pick, case_pick, caller_pick, ..] = plan.picks;
-        let states = match plan.verb {
-            Verb::AbandonTransfer => [CaseState::Applied, CaseState::Accepted],
+        let states = match plan.transaction_type {
+            TransactionType::AbandonTransfer => [CaseState::Applied, CaseState::Accepted],
             _ => [state, state],
         };
         let waiting = model.cases.iter().filter(|(_, case)| states.contains(&case.state));
@@ -216,16 +216,22 @@ impl Sender {
             0..60 => Caller::Province(home_area.province()),
             _ => Caller::Agency(home_area),
         };
-        match plan.verb {
-            Verb::AcceptTransfer => (agency_of(to), Call::AcceptTransfer(AcceptTransfer { case })),
-            Verb::SendTransfer => (agency_of(from), Call::SendTransfer(SendTransfer { case })),
-            Verb::ReceiveTransfer => (agency_of(to), Call::ReceiveTransfer(ReceiveTransfer { case })),
-            Verb::CompleteTransfer => (agency_of(to), Call::CompleteTransfer(CompleteTransfer { case })),
-            Verb::AbandonTransfer if caller_pick > 150 => {
+        match plan.transaction_type {
+            TransactionType::AcceptTransfer => (agency_of(to), Call::AcceptTransfer(AcceptTransfer { case })),
+            TransactionType::SendTransfer => (agency_of(from), Call::SendTransfer(SendTransfer { case })),
+            TransactionType::ReceiveTransfer => {
+                (agency_of(to), Call::ReceiveTransfer(ReceiveTransfer { case }))
+            }
+            TransactionType::CompleteTransfer => {
+                (agency_of(to), Call::CompleteTransfer(CompleteTransfer { case }))
+            }
+            TransactionType::AbandonTransfer if caller_pick > 150 => {
                 (Caller::Person(who), Call::AbandonTransfer(AbandonTransfer { case }))
             }
-            Verb::AbandonTransfer => (agency_of(from), Call::AbandonTransfer(AbandonTransfer { case })),
-            Verb::FailTransfer => (
+            TransactionType::AbandonTransfer => {
+                (agency_of(from), Call::AbandonTransfer(AbandonTransfer { case }))
+            }
+            TransactionType::FailTransfer => (
                 agency_of(if caller_pick > 150 { from } else { to }),
                 Call::FailTransfer(FailTransfer { case }),
             ),

@@ -1,7 +1,7 @@
 //! Random calls about bookings, and about accounts that are kept outside.
 
 use super::world::{amount, area, person, province};
-use super::{RequestPlan, Sender, Verb};
+use super::{RequestPlan, Sender, TransactionType};
 use crate::model::{Model, RelationPhase};
 use ledger::rules::{
     BookCredit, DebitAccount, DeclineApplication, FundApplication, FundQuota, ImportRelation,
@@ -14,18 +14,19 @@ impl Sender {
     pub(super) fn keeping_call(&mut self, model: &Model, plan: &RequestPlan) -> (Caller, Call) {
         let [subject_pick, _, _, _, caller_pick, reference_pick, ..] = plan.picks;
         let reference = reference(model, reference_pick);
-        let (owner, call) = match plan.verb {
-            Verb::SetAccountKeeping => return self.keeping(plan),
-            Verb::BookCredit => {
+        let (owner, call) = match plan.transaction_type {
+            TransactionType::SetAccountKeeping => return self.keeping(plan),
+            TransactionType::BookCredit => {
                 let [_, amount_pick, kind_pick, period_pick, ..] = plan.picks;
                 let person = self.pick_person(model, subject_pick);
                 let kind = self.any(model, kind_pick);
                 let period = (period_pick < 128).then(|| model.now.month());
                 (person, BookCredit { person, amount: amount(amount_pick), kind, reference, period }.into())
             }
-            Verb::DebitAccount => {
+            TransactionType::DebitAccount => {
                 let [_, amount_pick, reason_pick, person_kind_pick, ..] = plan.picks;
-                let waits = |model: &Model, id: Person| model.is_outside(id) && model.available(id) > 0;
+                let waits =
+                    |model: &Model, id: Person| model.is_externally_held(id) && model.available(id) > 0;
                 let waiting =
                     self.pick_person_where(model, subject_pick, waits).filter(|_| person_kind_pick < 80);
                 let person = waiting.unwrap_or_else(|| self.pick_person(model, subject_pick));
@@ -35,36 +36,40 @@ impl Sender {
                     DebitAccount { person, amount, reason: self.any(model, reason_pick), reference }.into(),
                 )
             }
-            Verb::SetCoverage => {
+            TransactionType::SetCoverage => {
                 let [_, covered_pick, person_kind_pick, ..] = plan.picks;
                 let preferred = match person_kind_pick {
-                    0..100 => self.funded_outside(model, subject_pick).map(|relation| donor(model, relation)),
-                    100..200 => self.pick_person_where(model, subject_pick, |model, id| model.is_outside(id)),
+                    0..100 => {
+                        self.funded_externally(model, subject_pick).map(|relation| donor(model, relation))
+                    }
+                    100..200 => {
+                        self.pick_person_where(model, subject_pick, |model, id| model.is_externally_held(id))
+                    }
                     200.. => None,
                 };
                 let person = preferred.unwrap_or_else(|| self.pick_person(model, subject_pick));
                 (person, SetCoverage { person, covered: covered_pick < 110 }.into())
             }
-            Verb::FundQuota => {
+            TransactionType::FundQuota => {
                 let [_, amount_pick, expiry_pick, variation, ..] = plan.picks;
-                let relation = self.funded_outside(model, subject_pick).filter(|_| variation < 200);
+                let relation = self.funded_externally(model, subject_pick).filter(|_| variation < 200);
                 let relation = relation.unwrap_or_else(|| self.pick_relation(model, subject_pick));
                 let expiry = self.expiry(expiry_pick);
                 let imported = variation.is_multiple_of(4);
                 let call = FundQuota { relation, amount: amount(amount_pick), reference, expiry, imported };
                 (donor(model, relation), call.into())
             }
-            Verb::FundApplication | Verb::DeclineApplication => {
+            TransactionType::FundApplication | TransactionType::DeclineApplication => {
                 let [_, application_pick, reason_pick, ..] = plan.picks;
                 let application = application(model, subject_pick, application_pick);
                 let known = model.applications.get(&application);
-                let call = match plan.verb {
-                    Verb::FundApplication => FundApplication { application, reference }.into(),
+                let call = match plan.transaction_type {
+                    TransactionType::FundApplication => FundApplication { application, reference }.into(),
                     _ => DeclineApplication { application, reason: self.any(model, reason_pick) }.into(),
                 };
                 (known.map_or(person(0), |found| donor(model, found.relation)), call)
             }
-            Verb::ImportRelation => {
+            TransactionType::ImportRelation => {
                 let (_, Call::ProposeRelation(proposal)) = self.propose(model, plan) else {
                     panic!("a proposal")
                 };
@@ -107,13 +112,15 @@ impl Sender {
     }
 
     /// An active relation for quota whose donor's account is kept outside.
-    pub(super) fn funded_outside(&self, model: &Model, pick: u8) -> Option<RelationId> {
+    pub(super) fn funded_externally(&self, model: &Model, pick: u8) -> Option<RelationId> {
         let active = model
             .relations
             .iter()
             .filter(|(_, relation)| relation.phase == RelationPhase::Active && relation.direct.is_none());
-        let found: Vec<RelationId> =
-            active.filter(|(_, relation)| model.is_outside(relation.donor)).map(|(id, _)| *id).collect();
+        let found: Vec<RelationId> = active
+            .filter(|(_, relation)| model.is_externally_held(relation.donor))
+            .map(|(id, _)| *id)
+            .collect();
         found.get(usize::from(pick) % found.len().max(1)).copied()
     }
 }

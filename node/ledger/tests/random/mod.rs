@@ -24,32 +24,32 @@ use proptest::prelude::*;
 
 pub use sender::Sender;
 
-macro_rules! verbs {
+macro_rules! transaction_types {
     ($($weight:literal $name:ident,)*) => {
         /// The verbs, with their frequencies.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-        pub enum Verb {
+        pub enum TransactionType {
             $($name,)*
             /// Any verb that has no frequency of its own.
             Plain,
         }
 
-        impl Verb {
-            pub const ALL: &[(Verb, u16)] = &[$((Verb::$name, $weight),)* (Verb::Plain, PLAIN_FREQUENCY)];
+        impl TransactionType {
+            pub const ALL: &[(TransactionType, u16)] = &[$((TransactionType::$name, $weight),)* (TransactionType::Plain, PLAIN_FREQUENCY)];
 
             /// The verb with this number in the log.
-            pub fn numbered(number: usize) -> Verb {
+            pub fn numbered(number: usize) -> TransactionType {
                 match Call::NAMES[number] {
-                    $(stringify!($name) => Verb::$name,)*
-                    _ => Verb::Plain,
+                    $(stringify!($name) => TransactionType::$name,)*
+                    _ => TransactionType::Plain,
                 }
             }
 
-            pub fn of(call: &Call) -> Verb {
+            pub fn of(call: &Call) -> TransactionType {
                 #[allow(unreachable_patterns)] // until there is a verb without a frequency
                 match call {
-                    $(Call::$name { .. } => Verb::$name,)*
-                    _ => Verb::Plain,
+                    $(Call::$name { .. } => TransactionType::$name,)*
+                    _ => TransactionType::Plain,
                 }
             }
         }
@@ -59,7 +59,7 @@ macro_rules! verbs {
     };
 }
 
-verbs! {
+transaction_types! {
     1 Genesis,
     3 RegisterProvince,
     3 RegisterArea,
@@ -175,7 +175,7 @@ pub enum Step {
 /// The random choices for one transaction. [`Sender`] turns them into a call that fits the state of the ledger.
 #[derive(Clone, Debug)]
 pub struct RequestPlan {
-    pub verb: Verb,
+    pub transaction_type: TransactionType,
     /// Independent random bytes. Each generator names them for the choices that they make, and a test such as
     /// `amount_pick < 200` is true in 200 of 256 cases. A byte named `variation` makes several small choices.
     pub picks: [u8; 8],
@@ -223,25 +223,26 @@ const WAITS_MS: [i64; 32] = [
 ];
 
 /// The verb at this offset in a list that repeats each verb as often as its frequency says.
-fn verb_at(verbs: &[(Verb, u16)], offset: u16) -> Verb {
+fn transaction_type_at(transaction_types: &[(TransactionType, u16)], offset: u16) -> TransactionType {
     let mut remaining = offset;
-    for (verb, frequency) in verbs {
+    for (transaction_type, frequency) in transaction_types {
         if remaining < *frequency {
-            return *verb;
+            return *transaction_type;
         }
         remaining -= frequency;
     }
     unreachable!("within the total")
 }
 
-fn total_frequency(verbs: &[(Verb, u16)]) -> u16 {
-    verbs.iter().map(|(_, frequency)| frequency).sum()
+fn total_frequency(transaction_types: &[(TransactionType, u16)]) -> u16 {
+    transaction_types.iter().map(|(_, frequency)| frequency).sum()
 }
 
 fn request_plan() -> impl Strategy<Value = RequestPlan> {
-    let parts = (0..total_frequency(Verb::ALL), any::<[u8; 8]>(), any::<u8>(), any::<u8>(), any::<u8>());
+    let parts =
+        (0..total_frequency(TransactionType::ALL), any::<[u8; 8]>(), any::<u8>(), any::<u8>(), any::<u8>());
     parts.prop_map(|(offset, picks, caller, id, deadline)| RequestPlan {
-        verb: verb_at(Verb::ALL, offset),
+        transaction_type: transaction_type_at(TransactionType::ALL, offset),
         picks,
         caller,
         id,
@@ -265,17 +266,17 @@ pub fn history() -> impl Strategy<Value = (Start, Vec<Step>)> {
 pub struct Rng {
     state: u64,
     /// The verbs with their frequencies.
-    verbs: Vec<(Verb, u16)>,
+    transaction_types: Vec<(TransactionType, u16)>,
 }
 
 impl Rng {
     pub fn new(seed: u64) -> Rng {
-        Rng::with_verbs(seed, Verb::ALL.to_vec())
+        Rng::with_types(seed, TransactionType::ALL.to_vec())
     }
 
     /// Creates a generator with other frequencies of the verbs.
-    pub fn with_verbs(seed: u64, verbs: Vec<(Verb, u16)>) -> Rng {
-        Rng { state: seed, verbs }
+    pub fn with_types(seed: u64, transaction_types: Vec<(TransactionType, u16)>) -> Rng {
+        Rng { state: seed, transaction_types }
     }
 
     pub fn next_u64(&mut self) -> u64 {
@@ -294,8 +295,14 @@ impl Rng {
     pub fn next_request(&mut self) -> RequestPlan {
         let picks = self.next_u64().to_le_bytes();
         let [caller, id, deadline, ..] = self.next_u64().to_le_bytes();
-        let offset = (self.next_u64() % u64::from(total_frequency(&self.verbs))) as u16;
-        RequestPlan { verb: verb_at(&self.verbs, offset), picks, caller, id, deadline }
+        let offset = (self.next_u64() % u64::from(total_frequency(&self.transaction_types))) as u16;
+        RequestPlan {
+            transaction_type: transaction_type_at(&self.transaction_types, offset),
+            picks,
+            caller,
+            id,
+            deadline,
+        }
     }
 
     pub fn next_step(&mut self) -> Step {

@@ -1,7 +1,7 @@
 //! Random calls about relations, quotas and offers.
 
 use super::world::{KINSHIPS, PERSON_COUNT, amount, area, person};
-use super::{RequestPlan, Sender, Verb};
+use super::{RequestPlan, Sender, TransactionType};
 use crate::model::{Model, Relation, RelationPhase};
 use ledger::command::{DirectLimits, Enrolment, Expiry, Insurance, InsuranceStatus, Kinship};
 use ledger::rules::{
@@ -14,13 +14,13 @@ use ledger::{Call, Caller, OfferId, Person, Position, RelationId};
 
 impl Sender {
     pub(super) fn relation_call(&mut self, model: &Model, plan: &RequestPlan) -> (Caller, Call) {
-        match plan.verb {
-            Verb::ProposeRelation if model.rule_level >= 6 && plan.picks[7] < 80 => {
+        match plan.transaction_type {
+            TransactionType::ProposeRelation if model.rule_level >= 6 && plan.picks[7] < 80 => {
                 return self.propose_with_enrolments(model, plan);
             }
-            Verb::ProposeRelation => return self.propose(model, plan),
-            Verb::AcceptOffer | Verb::DeclineOffer => return self.offer(model, plan),
-            Verb::SetPriority => {
+            TransactionType::ProposeRelation => return self.propose(model, plan),
+            TransactionType::AcceptOffer | TransactionType::DeclineOffer => return self.offer(model, plan),
+            TransactionType::SetPriority => {
                 let [person_pick, rotation_pick, length_pick, stranger_pick, variation, ..] = plan.picks;
                 let has_several_donors = |model: &Model, id: Person| model.donors(id).len() > 1;
                 let preferred = self
@@ -46,21 +46,24 @@ impl Sender {
             .filter(|(_, relation)| relation.phase == RelationPhase::Proposed)
             .take(3);
         let waiting: Vec<RelationId> = waiting.map(|(id, _)| *id).collect();
-        let answers = matches!(plan.verb, Verb::AcceptRelation | Verb::DeclineRelation);
+        let answers = matches!(
+            plan.transaction_type,
+            TransactionType::AcceptRelation | TransactionType::DeclineRelation
+        );
         let direct = model
             .relations
             .iter()
             .filter(|(_, relation)| relation.phase == RelationPhase::Active && relation.direct.is_some());
         let direct: Vec<RelationId> = direct.map(|(id, _)| *id).collect();
-        let relation = match plan.verb {
+        let relation = match plan.transaction_type {
             _ if answers && relation_kind_pick < 225 && !waiting.is_empty() => {
                 waiting[usize::from(relation_kind_pick) % waiting.len()]
             }
-            Verb::SetDirectLimits if relation_kind_pick < 225 && !direct.is_empty() => {
+            TransactionType::SetDirectLimits if relation_kind_pick < 225 && !direct.is_empty() => {
                 direct[usize::from(relation_kind_pick) % direct.len()]
             }
-            Verb::SetQuota if relation_kind_pick < 60 => self
-                .funded_outside(model, relation_pick)
+            TransactionType::SetQuota if relation_kind_pick < 60 => self
+                .funded_externally(model, relation_pick)
                 .unwrap_or_else(|| self.pick_relation(model, relation_pick)),
             _ => self.pick_relation(model, relation_pick),
         };
@@ -70,23 +73,23 @@ impl Sender {
         };
         let other = if by == donor { beneficiary } else { donor };
         let by_donor = Caller::Person(donor);
-        match plan.verb {
-            Verb::AcceptRelation => (
+        match plan.transaction_type {
+            TransactionType::AcceptRelation => (
                 Caller::Person(if variation > 248 { by } else { other }),
                 Call::AcceptRelation(AcceptRelation { relation }),
             ),
-            Verb::DeclineRelation => (
+            TransactionType::DeclineRelation => (
                 Caller::Person(if variation > 150 { by } else { other }),
                 Call::DeclineRelation(DeclineRelation { relation }),
             ),
-            Verb::SetQuota => {
+            TransactionType::SetQuota => {
                 let amount = match amount_pick {
                     0..60 => self.pick_part(model.available(donor), part_pick),
                     _ => amount(amount_pick),
                 };
                 (by_donor, Call::SetQuota(SetQuota { relation, amount, expiry: self.expiry(variation) }))
             }
-            Verb::ReduceQuota => {
+            TransactionType::ReduceQuota => {
                 let amount = if amount_pick < 128 {
                     self.pick_part(model.unused(relation), part_pick)
                 } else {
@@ -94,7 +97,7 @@ impl Sender {
                 };
                 (by_donor, Call::ReduceQuota(ReduceQuota { relation, amount }))
             }
-            Verb::ImportQuota => {
+            TransactionType::ImportQuota => {
                 let keeper = model.persons.get(&donor).map_or(area(0), |insured| insured.area);
                 let amount = if amount_pick < 100 {
                     self.pick_part(model.available(donor), part_pick)
@@ -105,11 +108,11 @@ impl Sender {
                     if variation < 60 { Caller::Province(keeper.province()) } else { Caller::Agency(keeper) };
                 (by, Call::ImportQuota(ImportQuota { relation, amount }))
             }
-            Verb::SetDirectLimits => (
+            TransactionType::SetDirectLimits => (
                 by_donor,
                 Call::SetDirectLimits(SetDirectLimits { relation, limits: limits(variation, amount_pick) }),
             ),
-            Verb::ReleaseRelation => (
+            TransactionType::ReleaseRelation => (
                 Caller::Person(if variation > 150 { beneficiary } else { donor }),
                 Call::ReleaseRelation(ReleaseRelation { relation }),
             ),
@@ -237,8 +240,10 @@ impl Sender {
         let relation = model.offers.get(&offer).map(|offer| &model.relations[&offer.relation]);
         let (donor, beneficiary) =
             relation.map_or((person(29), person(29)), |relation| (relation.donor, relation.beneficiary));
-        match plan.verb {
-            Verb::AcceptOffer => (Caller::Person(beneficiary), Call::AcceptOffer(AcceptOffer { offer })),
+        match plan.transaction_type {
+            TransactionType::AcceptOffer => {
+                (Caller::Person(beneficiary), Call::AcceptOffer(AcceptOffer { offer }))
+            }
             _ => (
                 Caller::Person(if variation > 150 { beneficiary } else { donor }),
                 Call::DeclineOffer(DeclineOffer { offer }),

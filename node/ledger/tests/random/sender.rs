@@ -1,8 +1,8 @@
 //! Turns steps into transactions, and remembers those that were sent.
 
 use super::world::{PERSON_COUNT, amount, area, institution, person, policy, prelude};
-use super::{RequestPlan, Verb};
-use crate::model::{Model, RelationPhase, is_counter_verb, map_persons};
+use super::{RequestPlan, TransactionType};
+use crate::model::{Model, RelationPhase, is_sent_at_counter, map_persons};
 use ledger::command::{InsuranceStatus, Policy};
 use ledger::rules::Reverse;
 use ledger::stamp::{DAY_MS, HOUR_MS};
@@ -179,9 +179,9 @@ impl Sender {
     pub(super) fn pick_original(&mut self, model: &Model, picks: [u8; 8]) -> (Caller, RequestId) {
         let [original_kind_pick, original_pick, caller_pick, ..] = picks;
         let undoable = |sent: &&Transaction| {
-            use Verb::{AuthoriseSpend, ConfirmSpend, PayPremium, Recover, Refund, Settle};
+            use TransactionType::{AuthoriseSpend, ConfirmSpend, PayPremium, Recover, Refund, Settle};
             let kinds = [Settle, PayPremium, ConfirmSpend, AuthoriseSpend, Refund, Recover];
-            kinds.contains(&Verb::of(&sent.call))
+            kinds.contains(&TransactionType::of(&sent.call))
                 && model.remembered.contains_key(&(sent.request, sent.caller))
         };
         let recent = self.sent.iter().rev().take(120);
@@ -266,7 +266,7 @@ impl Sender {
 /// The agency that acts in the place of the usual caller from level 5 on, or else that caller.
 fn agency(model: &Model, usual: Caller, call: &Call, pick: u8) -> Caller {
     match usual {
-        Caller::Person(person) if is_counter_verb(call) => {
+        Caller::Person(person) if is_sent_at_counter(call) => {
             let home_area = model.persons.get(&person).map_or(area(pick), |insured| insured.area);
             if pick.is_multiple_of(2) {
                 Caller::Agency(home_area)

@@ -1,7 +1,7 @@
 //! Random calls of the nation and the provinces.
 
 use super::world::{AREAS, amount, area, institution, institution_area, kind, province};
-use super::{RequestPlan, Sender, Verb};
+use super::{RequestPlan, Sender, TransactionType};
 use crate::model::Model;
 use ledger::command::{
     AreaTerms, InstitutionKind, KinshipScope, Party, Policy, Premium, ProvinceTerms, SuspensionReason, Tariff,
@@ -15,9 +15,11 @@ use ledger::{Call, Caller, Fen, FileNumber};
 
 impl Sender {
     pub(super) fn settings_call(&mut self, model: &Model, plan: &RequestPlan) -> (Caller, Call) {
-        let call = match plan.verb {
-            Verb::Genesis => Call::Genesis(Genesis { cluster: [7; 16], policy: self.policy(plan.picks) }),
-            Verb::RegisterProvince => {
+        let call = match plan.transaction_type {
+            TransactionType::Genesis => {
+                Call::Genesis(Genesis { cluster: [7; 16], policy: self.policy(plan.picks) })
+            }
+            TransactionType::RegisterProvince => {
                 let [province_pick, kinship_pick, dated_pick, moment_pick, unknown_pick, ..] = plan.picks;
                 let kinship =
                     if kinship_pick.is_multiple_of(2) { KinshipScope::Wide } else { KinshipScope::Narrow };
@@ -25,7 +27,7 @@ impl Sender {
                 let number = if unknown_pick > 250 { 9 } else { province_pick % 9 };
                 Call::RegisterProvince(RegisterProvince { province: province(number), kinship, effective })
             }
-            Verb::SetAreaOpen => {
+            TransactionType::SetAreaOpen => {
                 let [area_pick, from_pick, until_pick, empty_pick, ..] = plan.picks;
                 let from = self.pick_moment(from_pick);
                 let until = match until_pick % 12 {
@@ -35,7 +37,7 @@ impl Sender {
                 };
                 Call::SetAreaOpen(SetAreaOpen { area: area(area_pick), from, until })
             }
-            Verb::SetPolicy => {
+            TransactionType::SetPolicy => {
                 let [_, _, days_pick, ..] = plan.picks;
                 let days = [None, None, None, None, None, Some(0), Some(365), Some(366)]
                     [usize::from(days_pick / 32)];
@@ -45,7 +47,7 @@ impl Sender {
                 };
                 Call::SetPolicy(SetPolicy { effective: self.pick_moment(plan.picks[6]), policy })
             }
-            Verb::RegisterInstitution => {
+            TransactionType::RegisterInstitution => {
                 let [institution_pick, flaw_pick, area_pick, wallet_pick, ..] = plan.picks;
                 let institution = institution(institution_pick);
                 let mut home_area = institution_area(institution_pick);
@@ -65,8 +67,10 @@ impl Sender {
                 });
                 return (Caller::Province(home_area.province()), call);
             }
-            Verb::Suspend | Verb::LiftSuspension => return self.suspension_call(model, plan),
-            Verb::SetTariff => {
+            TransactionType::Suspend | TransactionType::LiftSuspension => {
+                return self.suspension_call(model, plan);
+            }
+            TransactionType::SetTariff => {
                 let [area_pick, premium_pick, tariff_pick, price_pick, year_pick, ..] = plan.picks;
                 let premium = if premium_pick.is_multiple_of(2) { Premium::Resident } else { Premium::Care };
                 let tariff = match tariff_pick % 4 {
@@ -81,8 +85,8 @@ impl Sender {
                     if plan.picks[6] < 80 { Caller::Province(area.province()) } else { Caller::National };
                 return (by, Call::SetTariff(SetTariff { area, premium, year, effective, tariff }));
             }
-            Verb::SetCalendar => self.calendar(model, plan),
-            Verb::SetAreaTerms => {
+            TransactionType::SetCalendar => self.calendar(model, plan),
+            TransactionType::SetAreaTerms => {
                 let [area_pick, moment_pick, floor_pick, flags_pick, variation, ..] = plan.picks;
                 let area = area(area_pick);
                 let effective = self.pick_moment(moment_pick);
@@ -101,7 +105,7 @@ impl Sender {
                 };
                 return (by, Call::SetAreaTerms(SetAreaTerms { area, effective, terms }));
             }
-            Verb::SetProvinceTerms => {
+            TransactionType::SetProvinceTerms => {
                 let [province_pick, moment_pick, raises_pick, raise_max_pick, variation, ..] = plan.picks;
                 let province = province(if province_pick > 250 { 9 } else { province_pick % 8 });
                 let effective = self.pick_moment(moment_pick);
@@ -121,7 +125,7 @@ impl Sender {
 
     fn suspension_call(&mut self, model: &Model, plan: &RequestPlan) -> (Caller, Call) {
         let [party_pick, party_kind_pick, variation, reason_pick, ..] = plan.picks;
-        let lifts = plan.verb == Verb::LiftSuspension;
+        let lifts = plan.transaction_type == TransactionType::LiftSuspension;
         let suspended =
             self.pick_person_where(model, party_pick, |model, id| model.insured(id).suspended.is_some());
         let closed = model

@@ -2,7 +2,7 @@
 
 use super::withdrawals::contested;
 use super::world::{amount, institution, med_type, person};
-use super::{RequestPlan, Sender, Verb};
+use super::{RequestPlan, Sender, TransactionType};
 use crate::model::{HoldRecord, HoldState, Leg, Model, PaymentRecord, RelationPhase};
 use ledger::command::{
     CancellationStep, Credential, CredentialKind, Insurance, Invoice, Premium, Spend, Tariff,
@@ -16,18 +16,18 @@ use ledger::{Call, Caller, Day, Fen, HoldId, Institution, PaymentId, Person, Pos
 
 impl Sender {
     pub(super) fn spending_call(&mut self, model: &Model, plan: &RequestPlan) -> (Caller, Call) {
-        match plan.verb {
-            Verb::Settle => {
+        match plan.transaction_type {
+            TransactionType::Settle => {
                 let spend = self.pick_spend(model, plan);
                 (Caller::Institution(spend.institution), Call::Settle(Settle(spend)))
             }
-            Verb::AuthoriseSpend => {
+            TransactionType::AuthoriseSpend => {
                 let spend = self.pick_spend(model, plan);
                 (Caller::Institution(spend.institution), Call::AuthoriseSpend(AuthoriseSpend(spend)))
             }
-            Verb::ConfirmSpend | Verb::VoidSpend => self.hold(model, plan),
-            Verb::PayPremium => self.premium(model, plan),
-            Verb::Refund => {
+            TransactionType::ConfirmSpend | TransactionType::VoidSpend => self.hold(model, plan),
+            TransactionType::PayPremium => self.premium(model, plan),
+            TransactionType::Refund => {
                 let [payment_kind_pick, payment_pick, amount_kind_pick, amount_pick, ..] = plan.picks;
                 let recent: Vec<PaymentId> = model.payments.keys().rev().take(14).copied().collect();
                 let travelling = self.paid_by_transferring_persons(model);
@@ -60,7 +60,7 @@ impl Sender {
                 });
                 (by, Call::Refund(Refund { payment, amount }))
             }
-            Verb::ReversePayment => {
+            TransactionType::ReversePayment => {
                 let [reference_kind_pick, subject_pick, bill_pick, ..] = plan.picks;
                 let is_found = |(institution, name): &(_, _)| {
                     !model.payments_with_reference(*institution, *name).is_empty()
@@ -72,8 +72,8 @@ impl Sender {
                 };
                 (Caller::Institution(institution), Call::ReversePayment(ReversePayment { reference }))
             }
-            Verb::TrackCancellation => cancellation(model, plan),
-            Verb::Reverse => {
+            TransactionType::TrackCancellation => cancellation(model, plan),
+            TransactionType::Reverse => {
                 let (by, original) = self.pick_original(model, plan.picks);
                 (by, Call::Reverse(Reverse { original }))
             }
@@ -187,8 +187,8 @@ impl Sender {
             Some(record) if amount_kind_pick < 200 => amount_near_boundary(&held_parts(record), amount_pick),
             _ => self.pick_part(record.map_or(0, |record| record.amount.get()), amount_pick),
         });
-        match plan.verb {
-            Verb::ConfirmSpend => (by, Call::ConfirmSpend(ConfirmSpend { hold, amount })),
+        match plan.transaction_type {
+            TransactionType::ConfirmSpend => (by, Call::ConfirmSpend(ConfirmSpend { hold, amount })),
             _ => (by, Call::VoidSpend(VoidSpend { hold })),
         }
     }

@@ -17,7 +17,7 @@ pub enum Case {
     /// A bill was paid while a setting of the nation, a province or an area had its default, or another value.
     Setting { name: String, is_default: bool },
     /// A verb has had this event or refusal at a rule level.
-    Outcome { level: u16, verb: &'static str, name: String },
+    Outcome { level: u16, transaction_type: &'static str, name: String },
 }
 
 /// The cases of an entry that has led to this state.
@@ -25,17 +25,17 @@ pub fn cases_of(state: &State, transactions: &[Transaction], answers: &[Answer])
     let level = state.rule_level();
     let mut cases = BTreeSet::new();
     for (transaction, answer) in transactions.iter().zip(answers) {
-        let verb = transaction.call.name();
+        let transaction_type = transaction.call.name();
         match &answer.outcome {
             Outcome::Refused(refusal, _) => {
                 cases.insert(Case::Refusal(*refusal));
-                cases.insert(Case::Outcome { level, verb, name: refusal.name().into() });
+                cases.insert(Case::Outcome { level, transaction_type, name: refusal.name().into() });
             }
             Outcome::Done(_) if answer.repeated => {}
             Outcome::Done(events) => {
-                cases.insert(Case::Done(verb));
+                cases.insert(Case::Done(transaction_type));
                 for event in events.iter() {
-                    cases.insert(Case::Outcome { level, verb, name: name_of(event) });
+                    cases.insert(Case::Outcome { level, transaction_type, name: name_of(event) });
                     if let Event::Settled { skipped, .. } = event {
                         cases.insert(Case::Level(level));
                         cases.extend(skipped.iter().map(|skipped| Case::Refusal(skipped.reason)));

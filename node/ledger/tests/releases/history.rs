@@ -17,7 +17,7 @@ pub struct History {
 pub struct Catalogue {
     pub latest_level: u16,
     /// The number of its verbs. Later ones come after them.
-    pub verbs: u32,
+    pub transaction_types: u32,
     pub refusals: Vec<Refusal>,
 }
 
@@ -94,9 +94,12 @@ impl Log {
                 ));
             }
             if !state.digest.starts_with(digest) {
-                let verbs: Vec<&str> =
+                let transaction_types: Vec<&str> =
                     transactions.iter().map(|transaction| transaction.call.name()).collect();
-                return Err(format!("{}: {verbs:?} give the same answers, but another digest", place()));
+                return Err(format!(
+                    "{}: {transaction_types:?} give the same answers, but another digest",
+                    place()
+                ));
             }
             visit(&state, &transactions, &answers);
         }

@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The settings that came after the first rule level, with the level that has brought each.
 const LATER_SETTINGS: &[(&str, u16)] =
-    &[("policy.last_bill_days", level::DEATH_DATES), ("keeping.", level::OUTSIDE_ACCOUNTS)];
+    &[("policy.last_bill_days", level::DEATH_DATES), ("keeping.", level::EXTERNAL_ACCOUNTS)];
 
 /// The histories of all releases in the changelog.
 fn histories() -> Vec<History> {
@@ -38,7 +38,7 @@ fn every_answer_and_digest_of_a_release_stays() {
 }
 
 #[test]
-fn each_history_has_every_level_verb_refusal_and_setting_of_its_release() {
+fn each_history_has_every_level_transaction_type_refusal_and_setting_of_its_release() {
     for history in histories() {
         let mut cases = BTreeSet::new();
         for log in &history.logs {
@@ -55,9 +55,10 @@ fn each_history_has_every_level_verb_refusal_and_setting_of_its_release() {
 fn missing(history: &History, cases: &BTreeSet<Case>) -> Vec<String> {
     let catalogue = &history.catalogue;
     let levels = (level::GENESIS..=catalogue.latest_level).map(Case::Level);
-    let verbs = Call::NAMES[..catalogue.verbs as usize].iter().map(|verb| Case::Done(verb));
+    let transaction_types =
+        Call::NAMES[..catalogue.transaction_types as usize].iter().map(|payload| Case::Done(payload));
     let refusals = catalogue.refusals.iter().map(|refusal| Case::Refusal(*refusal));
-    let unreached = levels.chain(verbs).chain(refusals).filter(|case| !cases.contains(case));
+    let unreached = levels.chain(transaction_types).chain(refusals).filter(|case| !cases.contains(case));
 
     let mut value_counts: BTreeMap<&str, usize> = BTreeMap::new();
     for case in cases {

@@ -112,9 +112,10 @@ const CLEARING_LINE: &str = "month=2026-03 payer=suzhou payee=zhengzhou";
 /// The commands to send, each with the roles of its permitted callers. A verb needs a command here only if
 /// [`default_command`] cannot build one, or if [`default_roles`] gives it the wrong roles.
 fn commands() -> Vec<(String, Roles)> {
-    let line = |verb: &str, arguments: &str| format!("{verb} {CLEARING_LINE} {arguments}");
-    let case = |verb: &str| format!("{verb} case=C");
-    let of = |verb: &str, arguments: &str| format!("{verb} person=son {arguments}");
+    let line =
+        |transaction_type: &str, arguments: &str| format!("{transaction_type} {CLEARING_LINE} {arguments}");
+    let case = |transaction_type: &str| format!("{transaction_type} case=C");
+    let of = |transaction_type: &str, arguments: &str| format!("{transaction_type} person=son {arguments}");
     vec![
         ("register-province province=12 kinship=wide".into(), &[]),
         ("set-area-open area=jinan from=now".into(), &[]),
@@ -262,7 +263,7 @@ fn default_roles(command: &str) -> Roles {
 }
 
 /// Builds a command for a verb that [`commands`] does not list, from the records of the stage.
-fn default_command(stage: &Stage, verb: &str) -> String {
+fn default_command(stage: &Stage, transaction_type: &str) -> String {
     const VALUES: &[(&str, &str)] = &[
         ("person", "son"),
         ("donor", "son"),
@@ -280,7 +281,7 @@ fn default_command(stage: &Stage, verb: &str) -> String {
         ("month", "2026-03"),
         ("day", "2026-03-01"),
     ];
-    let mut command = kebab_case(verb);
+    let mut command = kebab_case(transaction_type);
     // Each error of the stage names the next field that is missing.
     while let Err(error) = stage.clone().run(&[&command]) {
         let missing = error.rsplit_once("=` is missing").and_then(|(before, _)| before.rsplit_once('`'));
@@ -327,11 +328,11 @@ impl Rights {
         }
 
         let mut rows = BTreeMap::new();
-        for verb in Call::NAMES {
+        for transaction_type in Call::NAMES {
             let mut commands = commands();
-            commands.retain(|(command, _)| command.split(' ').next() == Some(&kebab_case(verb)));
+            commands.retain(|(command, _)| command.split(' ').next() == Some(&kebab_case(transaction_type)));
             if commands.is_empty() {
-                let command = default_command(&stage, verb);
+                let command = default_command(&stage, transaction_type);
                 let roles = default_roles(&command);
                 commands.push((command, roles));
             }
@@ -346,20 +347,27 @@ impl Rights {
                 }
                 cell
             });
-            rows.insert(*verb, cells);
+            rows.insert(*transaction_type, cells);
         }
         Rights { rows }
     }
 
     /// The table in English Markdown.
     pub fn in_english(&self) -> String {
-        self.markdown("transaction", |verb| format!("`{}`", api_name(verb)), |label| label.english, ", ")
+        self.markdown(
+            "transaction",
+            |transaction_type| format!("`{}`", api_name(transaction_type)),
+            |label| label.english,
+            ", ",
+        )
     }
 
     /// The table in Chinese Markdown. The names of the verbs are those of the API.
     pub fn in_chinese(&self) -> String {
         let api = read(&in_workspace("proto/gongji/v1/transaction.proto"));
-        let name = |verb: &str| format!("{} `{}`", chinese_name(&api, verb), api_name(verb));
+        let name = |transaction_type: &str| {
+            format!("{} `{}`", chinese_name(&api, transaction_type), api_name(transaction_type))
+        };
         self.markdown("交易", name, |label| label.chinese, "、")
     }
 
@@ -373,27 +381,27 @@ impl Rights {
         let headings = KINDS.map(|kind| text(&kind.heading));
         let mut table = format!("| {first_heading} | {} |\n", headings.join(" | "));
         table += &format!("|---|{}\n", "---|".repeat(KINDS.len()));
-        for (verb, cells) in &self.rows {
+        for (transaction_type, cells) in &self.rows {
             let cells = cells.each_ref().map(|roles| roles.iter().map(text).collect::<Vec<_>>().join(comma));
-            table += &format!("| {} | {} |\n", name(verb), cells.join(" | "));
+            table += &format!("| {} | {} |\n", name(transaction_type), cells.join(" | "));
         }
         table
     }
 }
 
 /// The name of a verb in JSON: `set_quota` for `SetQuota`.
-fn api_name(verb: &str) -> String {
-    kebab_case(verb).replace('-', "_")
+fn api_name(transaction_type: &str) -> String {
+    kebab_case(transaction_type).replace('-', "_")
 }
 
 /// The Chinese name that the list of calls in the API gives a verb.
-fn chinese_name<'a>(api: &'a str, verb: &str) -> &'a str {
+fn chinese_name<'a>(api: &'a str, transaction_type: &str) -> &'a str {
     // The API has no name for this one.
-    if verb == "Refund" {
+    if transaction_type == "Refund" {
         return "退费";
     }
-    let field = format!("{verb} {} = ", api_name(verb));
+    let field = format!("{transaction_type} {} = ", api_name(transaction_type));
     let line = api.lines().find(|line| line.trim_start().starts_with(&field));
     let name = line.and_then(|line| line.split('"').nth(1));
-    name.unwrap_or_else(|| panic!("{verb} needs the option `zh` in transaction.proto"))
+    name.unwrap_or_else(|| panic!("{transaction_type} needs the option `zh` in transaction.proto"))
 }

@@ -159,10 +159,10 @@ impl Stage {
             }
             ["steps", times, ..] => {
                 let times: usize = times.parse().map_err(|_| "not a number")?;
-                let verb = words[2..].join(" ");
+                let transaction_type = words[2..].join(" ");
                 let outermost = !std::mem::replace(&mut self.skip_audit, true);
                 for number in 1..=times {
-                    self.run_quietly(&numbered(&verb, number))?;
+                    self.run_quietly(&numbered(&transaction_type, number))?;
                 }
                 self.skip_audit = !outermost;
                 if outermost {
@@ -276,7 +276,7 @@ impl Stage {
 
     fn parse_transaction(&mut self, line: &str) -> Result<NamedTransaction> {
         let mut words = line.split_whitespace();
-        let verb = words.next().ok_or("an empty line")?;
+        let transaction_type = words.next().ok_or("an empty line")?;
         let mut args = BTreeMap::new();
         for word in words {
             let (name, value) = word.split_once('=').ok_or_else(|| format!("`{word}` is not word=value"))?;
@@ -291,9 +291,9 @@ impl Stage {
         let by = args.remove("by").map(|by| self.parse_caller(by)).transpose()?;
         let not_after = args.remove("deadline").map(|deadline| self.parse_stamp(deadline)).transpose()?;
         let name = args.remove("as").map(str::to_string);
-        let (default_caller, call) = read::read(self, verb, &mut args)?;
+        let (default_caller, call) = read::read(self, transaction_type, &mut args)?;
         if let Some(unknown) = args.keys().next() {
-            return Err(format!("{verb} takes no `{unknown}`"));
+            return Err(format!("{transaction_type} takes no `{unknown}`"));
         }
         let caller = by.unwrap_or(default_caller);
         let transaction = Transaction { request, caller, not_after, signature: vec![], call };

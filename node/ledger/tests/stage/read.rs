@@ -10,14 +10,14 @@ use ledger::rules::{AuthoriseSpend, PayPremium, Settle};
 use ledger::state::Payee;
 use ledger::{
     ApplicationId, At, Call, Caller, CaseId, HoldId, MedType, OfferId, Outcome, PaymentId, Person, Policy,
-    Position, Province, Refusal, RelationId, RequestId, Transaction, forecast,
+    Position, Province, Refusal, RelationId, RequestId, Transaction, dry_run,
 };
 use std::collections::BTreeMap;
 
 /// The words of a command.
 struct CommandReader<'a, 'b> {
     stage: &'a mut Stage,
-    verb: &'a str,
+    transaction_type: &'a str,
     args: &'a mut BTreeMap<&'b str, &'b str>,
     /// The items of a list that are still to be read, the last one first.
     items: Vec<String>,
@@ -31,13 +31,13 @@ struct CommandReader<'a, 'b> {
 /// Reads the verb, and finds its usual caller.
 pub fn read<'b>(
     stage: &mut Stage,
-    verb: &str,
+    transaction_type: &str,
     args: &mut BTreeMap<&'b str, &'b str>,
 ) -> super::Result<(Caller, Call)> {
     let items = vec![];
     let parties = vec![];
     let base = serde_json::Value::Null;
-    let mut reader = CommandReader { stage, verb, args, items, base, beneficiary: None, parties };
+    let mut reader = CommandReader { stage, transaction_type, args, items, base, beneficiary: None, parties };
     let mut call = fields::build(&mut reader).map_err(|error| error.to_string())?;
     if let Some(word) = reader.items.pop() {
         return Err(format!("no such word `{word}`"));
@@ -63,7 +63,7 @@ fn default_caller(stage: &mut Stage, parties: Vec<Caller>, call: &Call) -> Calle
         let call = call.clone();
         let caller = *caller;
         let transaction = Transaction { request, caller, not_after: None, signature: vec![], call };
-        !matches!(forecast(&mut stage.state, at, &transaction), Outcome::Refused(Refusal::NotPermitted, _))
+        !matches!(dry_run(&mut stage.state, at, &transaction), Outcome::Refused(Refusal::NotPermitted, _))
     };
     parties.into_iter().chain(others).find(is_permitted).unwrap_or(nobody)
 }
@@ -253,8 +253,8 @@ impl Source for CommandReader<'_, '_> {
 
     fn choice(&mut self, field: &str, variants: &'static [&'static str]) -> Result<usize> {
         if variants == Call::NAMES {
-            let known = variants.iter().position(|name| kebab_case(name) == self.verb);
-            return known.ok_or_else(|| error(format!("no verb `{}`", self.verb)));
+            let known = variants.iter().position(|name| kebab_case(name) == self.transaction_type);
+            return known.ok_or_else(|| error(format!("no verb `{}`", self.transaction_type)));
         }
         let word = self.word(field)?;
         if let Some(known) = variants.iter().position(|name| kebab_case(name) == word) {

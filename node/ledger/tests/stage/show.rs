@@ -209,8 +209,9 @@ fn payment(stage: &Stage, record: &PaymentRecord) -> String {
 fn refund(stage: &Stage, record: &RefundRecord) -> String {
     let paid = payment_name(stage, record.payment);
     let undone = record.undoes.map(|undone| record_name(stage, stage.state.refunds.key(undone).0));
-    let verb = undone.map_or(format!("refunds {paid}"), |undone| format!("undoes {undone} of {paid}"));
-    let mut line = format!("{verb}, {}: cash {}", record.amount.get(), record.cash.get());
+    let transaction_type =
+        undone.map_or(format!("refunds {paid}"), |undone| format!("undoes {undone} of {paid}"));
+    let mut line = format!("{transaction_type}, {}: cash {}", record.amount.get(), record.cash.get());
     let part = |part: &RefundPart| {
         let where_to = match part.to {
             Destination::Quota(area) => format!("quota in {}", area_name(area)),

@@ -91,7 +91,7 @@ pub fn view(stage: &Stage, words: &[&str], out: &mut String) -> Result<()> {
 /// What the own book of a province must show.
 fn book_accounts(stage: &Stage, of: &str, out: &mut String) -> Result<()> {
     let province = province(of)?;
-    let keeper = if book::is_outside(&stage.state, province) { "outside" } else { "in the ledger" };
+    let keeper = if book::is_externally_held(&stage.state, province) { "outside" } else { "in the ledger" };
     writeln!(out, "accounts of {of} are kept {keeper}").expect("text");
     for row in book::page(&stage.state, province, 0, usize::MAX).rows {
         let mut line = person_name(row.person);
@@ -226,8 +226,8 @@ fn reconciliation(stage: &Stage, who: &str, date: &str, out: &mut String) -> Res
     // Pages have two rows. The totals must not depend on this.
     let totals = reconcile(&stage.state, reconciler, day(date)?, 2, |row| {
         let what = row.refund.map_or("settled".to_string(), |refund| {
-            let verb = if row.group.refund { "refunded" } else { "paid again" };
-            format!("{verb} by {}", record_name(stage, refund.0))
+            let transaction_type = if row.group.refund { "refunded" } else { "paid again" };
+            format!("{transaction_type} by {}", record_name(stage, refund.0))
         });
         let reference = super::show::invoice(row.invoice.as_ref());
         writeln!(out, "{} {what}: {}{reference}", record_name(stage, row.payment.0), parts(&row.parts))

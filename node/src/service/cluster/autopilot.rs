@@ -31,8 +31,8 @@ impl ClusterService {
 
         let change = describe(settings.as_ref());
         tracing::info!(change, by = operator, index, "the autopilot is set");
-        if let Some(trail) = &self.shared.admin_log {
-            trail.record(&operator, &change, &format!("at index {index}"));
+        if let Some(audit_log) = &self.shared.audit_log {
+            audit_log.record(&operator, &change, &format!("at index {index}"));
         }
         Ok(pb::SetAutopilotResponse { index })
     }

@@ -60,7 +60,7 @@ impl ClusterService {
     ) -> Result<u64, Status> {
         let index = commit.await.map_err(|error| membership_changing(&error))?;
         tracing::info!(node, change = description, by = operator, index, "the members have changed");
-        if let Some(log) = &self.shared.admin_log {
+        if let Some(log) = &self.shared.audit_log {
             log.record(operator, &format!("node/{node} {description}"), &format!("at index {index}"));
         }
         Ok(index)

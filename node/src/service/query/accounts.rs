@@ -136,7 +136,7 @@ impl AccountList for Book {
     type Message = pb::ListBookAccountsResponse;
 
     fn begin(&mut self, state: &State) {
-        self.outside = book::is_outside(state, self.province);
+        self.outside = book::is_externally_held(state, self.province);
     }
 
     fn read(&mut self, state: &State, first: usize, rows: &mut Vec<pb::BookAccount>) -> usize {

@@ -4,7 +4,7 @@ use super::{Answered, QueryCall, invalid_field};
 use crate::health::activity::ACTIVITY_SECONDS;
 use crate::service::authorization::Parties;
 use crate::service::fault_status;
-use crate::service::redaction::{Bill, Disclosure};
+use crate::service::redaction::{BillParties, Disclosure};
 use ::ledger::state::{InstitutionRecord, Payee, PaymentNo, PaymentRecord, Selection};
 use ::ledger::{Day, Fen, Institution, PaymentId, Position, State};
 use client::trust::Name;
@@ -38,7 +38,7 @@ impl Filter {
             && [pb::PaymentState::Unspecified, state].contains(&self.state)
     }
 
-    /// The list, as the audit trail names it.
+    /// The list, as the audit log names it.
     fn description(&self) -> String {
         let institution = self.institution.map(|code| format!(" to {}", code.as_str()));
         let amount = self.amount.map(|amount| format!(" of {} yuan", wire::format_fen(amount.get().into())));
@@ -162,7 +162,7 @@ impl QueryCall<'_> {
         {
             return None;
         }
-        match Bill::of_payment(state, payment).disclosure(state, self.viewer) {
+        match BillParties::of_payment(state, payment).disclosure(state, self.viewer) {
             Disclosure::Whole => whole_matches.then(|| self.payment_details(state, payment)),
             Disclosure::Parts(_) => Some(self.payment_details(state, payment)).filter(|part| {
                 filter.matches_sums(wire::amount_from_proto("amount", &part.amount).ok(), part.state())

@@ -2,9 +2,9 @@
 
 use super::pagination::{page_rows, read_token, scan_page};
 use super::{Answered, QueryCall, invalid_field};
-use crate::health::admin_log::LookKind;
+use crate::health::audit_log::LookKind;
 use crate::service::authorization::Parties;
-use crate::service::redaction::{Bill, Disclosure};
+use crate::service::redaction::{BillParties, Disclosure};
 use ::ledger::query::{bills, history};
 use ::ledger::state::{PaymentNo, RefundNo};
 use ::ledger::{Position, State};
@@ -103,7 +103,7 @@ impl QueryCall<'_> {
         let row = bills::row(state, last);
         let obstacles = self.visible_obstacles(state, last, bills::obstacles(state, &row));
         let whole = pb::BillRow { obstacles, ..wire::bill_to_proto(state, &row) };
-        match Bill::of_payment(state, knows).disclosure(state, self.viewer) {
+        match BillParties::of_payment(state, knows).disclosure(state, self.viewer) {
             Disclosure::Whole => whole,
             Disclosure::Parts(parts) => parts.bill(state, knows, &row, whole),
         }

@@ -1,7 +1,7 @@
 //! The query with which a province learns from its own node that a patient has no donors.
 
 use super::{Answered, QueryCall, invalid_field};
-use crate::health::admin_log::LookKind;
+use crate::health::audit_log::LookKind;
 use crate::service::person_key;
 use ::ledger::query::history::payments;
 use proto::v1 as pb;

@@ -1,9 +1,9 @@
 //! Queries for single payments, bills, holds and refunds, and a payment with all that the viewer may know of it.
 
 use super::{Answered, QueryCall, invalid_field, not_found};
-use crate::health::admin_log::LookKind;
+use crate::health::audit_log::LookKind;
 use crate::service::authorization::Parties;
-use crate::service::redaction::{Bill, Disclosure};
+use crate::service::redaction::{BillParties, Disclosure};
 use ::ledger::query::sources::{self, Obstacle};
 use ::ledger::query::{bill, bills, catch_up, history, movements};
 use ::ledger::state::{Issuer, PaymentNo, RefundNo, Spent};
@@ -34,7 +34,7 @@ impl QueryCall<'_> {
         let hold = state.holds.find(id).filter(|hold| self.viewer.may_see(&state, *hold));
         let hold =
             hold.ok_or_else(|| not_found("there is no such hold, or this certificate may not see it"))?;
-        let hold = match Bill::of_hold(&state, hold).disclosure(&state, self.viewer) {
+        let hold = match BillParties::of_hold(&state, hold).disclosure(&state, self.viewer) {
             Disclosure::Whole => wire::hold_to_proto(&state, hold),
             Disclosure::Parts(parts) => parts.hold(&state, hold),
         };
@@ -51,7 +51,8 @@ impl QueryCall<'_> {
         let refund = refund.ok_or_else(absent)?;
         let payment = state.refunds[refund].payment;
         let whole = wire::payment_to_proto(&state, payment);
-        let (refund, payment) = match Bill::of_payment(&state, payment).disclosure(&state, self.viewer) {
+        let (refund, payment) = match BillParties::of_payment(&state, payment).disclosure(&state, self.viewer)
+        {
             Disclosure::Whole => (wire::refund_to_proto(&state, refund), whole),
             Disclosure::Parts(parts) => {
                 (parts.refund(&state, refund).ok_or_else(absent)?, parts.payment(&state, payment, whole))
@@ -111,7 +112,7 @@ impl QueryCall<'_> {
         let sees_whole = |payment: &PaymentNo| {
             self.viewer.may_see(&state, *payment)
                 && matches!(
-                    Bill::of_payment(&state, *payment).disclosure(&state, self.viewer),
+                    BillParties::of_payment(&state, *payment).disclosure(&state, self.viewer),
                     Disclosure::Whole
                 )
         };
@@ -151,7 +152,7 @@ impl QueryCall<'_> {
     /// trying.
     fn may_see_invoice(&self, state: &State, payment: PaymentNo) -> bool {
         self.viewer.may_see(state, payment)
-            && match Bill::of_payment(state, payment).disclosure(state, self.viewer) {
+            && match BillParties::of_payment(state, payment).disclosure(state, self.viewer) {
                 Disclosure::Whole => true,
                 Disclosure::Parts(parts) => parts.has_invoice(),
             }
@@ -159,7 +160,7 @@ impl QueryCall<'_> {
 
     /// What the viewer sees of a payment, with the reasons for its cash, its refunds, and its shares in the clearing.
     pub fn payment_details(&self, state: &State, payment: PaymentNo) -> pb::Payment {
-        self.details(state, payment, Bill::of_payment(state, payment).disclosure(state, self.viewer))
+        self.details(state, payment, BillParties::of_payment(state, payment).disclosure(state, self.viewer))
     }
 
     /// The same for the issuer of its bill, who has had all of it in an answer.

@@ -35,7 +35,7 @@ impl QueryCall<'_> {
         let (index, found) = self
             .shared
             .state
-            .dry_run(self.attempt, now, |entry| query(entry.state()))
+            .with_dry_run(self.attempt, now, |entry| query(entry.state()))
             .map_err(fault_status)?;
         let found =
             found.ok_or_else(|| tonic::Status::internal("the query has met a bug in this version"))?;

@@ -65,7 +65,7 @@ impl State {
         let mut attempts = 0;
         retry(|attempt| {
             attempts += 1;
-            ready(overlap(transactions, |transaction| self.forecast(attempt, stamp, transaction)))
+            ready(overlap(transactions, |transaction| self.dry_run(attempt, stamp, transaction)))
         })
         .await;
         attempts > 1

@@ -40,7 +40,7 @@ fn assert_poisoned(log: &TestLog, state: &State, dir: &Path, fault: &Fault, what
         state.build_snapshot().expect_err(what),
         state.current_snapshot().expect_err(what),
         state.offline_reader().err().expect(what),
-        crate::miss::retry_blocking(|attempt| state.forecast(attempt, Stamp(0), &tick)).expect_err(what),
+        crate::miss::retry_blocking(|attempt| state.dry_run(attempt, Stamp(0), &tick)).expect_err(what),
         state.check_disk(&|_| true).err().expect(what),
     ] {
         assert_eq!(again.to_string(), fault.to_string(), "{what}");

@@ -88,9 +88,9 @@ fn all(folder: &Path, end: &str) -> Vec<Vec<u8>> {
 }
 
 fn assert_checksums_unchanged(seal: &dyn Fn(&mut [u8]), sample: &[u8]) {
-    let mut sealed = sample.to_vec();
-    seal(&mut sealed);
-    assert!(sealed == sample, "the seal is the format's");
+    let mut signed = sample.to_vec();
+    seal(&mut signed);
+    assert!(signed == sample, "the seal is the format's");
 }
 
 #[test]

@@ -34,7 +34,7 @@ fn digests_answers_and_reopenings_are_those_of_a_plain_ledger() {
             let what = format!("seed {seed}, index {index}");
             if let Some((stamp, transaction, outcome)) = entry.first() {
                 assert_eq!(
-                    crate::miss::retry_blocking(|attempt| state.forecast(attempt, stamp, transaction))
+                    crate::miss::retry_blocking(|attempt| state.dry_run(attempt, stamp, transaction))
                         .expect("forecast")
                         .as_ref(),
                     Some(outcome),

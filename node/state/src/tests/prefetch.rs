@@ -104,7 +104,7 @@ async fn a_dry_run_that_misses_a_free_slot_for_its_answer_leaves_it_free() {
 
     let (stamp, transaction, _) = log.entries[3].first().expect("a transaction");
     let before = records_read(&state);
-    miss::retry(|attempt| std::future::ready(state.forecast(attempt, stamp, transaction)))
+    miss::retry(|attempt| std::future::ready(state.dry_run(attempt, stamp, transaction)))
         .await
         .expect("forecast");
     assert!(records_read(&state) > before, "the slot is in memory");

@@ -6,7 +6,7 @@ use crate::{EVICTION_STEPS, PartName, Storage, StoredKey};
 use alloc::collections::BTreeMap;
 
 #[test]
-fn records_that_a_forecast_has_taken_back_are_not_stored() {
+fn records_that_a_dry_run_has_taken_back_are_not_stored() {
     let mut chunks = Chunks::default();
     (0..CHUNK_LEN as u32 - 1).for_each(|record| chunks.push(record));
     let len_before = chunks.len();

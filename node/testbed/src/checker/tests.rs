@@ -22,7 +22,7 @@ fn named<'a>(name: &'a str, entries: &'a [Entry]) -> NamedEntries<'a> {
 fn done(number: u32, index: u64, offset: u32) -> Outcome {
     let settled = Settled { payment: format!("{index}-{offset}"), ..Settled::default() };
     let events = vec![Event { kind: Some(Kind::Settled(settled)) }];
-    Outcome::Done(Receipt { request_id: id(number), index, place: offset, repeated: false, events })
+    Outcome::Done(Success { request_id: id(number), index, place: offset, repeated: false, events })
 }
 
 fn refused(number: u32, reason: Reason, index: u64, offset: u32) -> Outcome {
@@ -47,7 +47,7 @@ fn refused(number: u32, reason: Reason, index: u64, offset: u32) -> Outcome {
 
 fn repeated(mut outcome: Outcome) -> Outcome {
     match &mut outcome {
-        Outcome::Done(receipt) | Outcome::Reversed { receipt, .. } => receipt.repeated = true,
+        Outcome::Done(success) | Outcome::Reversed { success, .. } => success.repeated = true,
         Outcome::Refused(refused) => refused.repeated = true,
         Outcome::Unknown(_) => {}
     }
@@ -205,9 +205,9 @@ fn reversed_before_arrival() -> (Vec<Op>, Vec<Entry>) {
     let (mut ops, mut entries) = good_history();
     let reversed = v1::Reversed { original: id(9).to_string(), found: Original::NotArrived.into() };
     let events = vec![Event { kind: Some(Kind::Reversed(reversed)) }];
-    let receipt = Receipt { request_id: id(8), index: 8, place: 0, repeated: false, events };
-    entries.insert(2, entry(8, vec![Outcome::Done(receipt.clone())]));
-    ops.push(op(8, Expect::Done, vec![(20, 30, Ok(Outcome::Done(receipt)))]));
+    let success = Success { request_id: id(8), index: 8, place: 0, repeated: false, events };
+    entries.insert(2, entry(8, vec![Outcome::Done(success.clone())]));
+    ops.push(op(8, Expect::Done, vec![(20, 30, Ok(Outcome::Done(success)))]));
     let blocked = repeated(refused(9, Reason::ReversedBeforeArrival, 8, 0));
     ops.push(op(9, Expect::Refused(Reason::ReversedBeforeArrival), vec![(90, 95, Ok(blocked))]));
     (ops, entries)

@@ -99,7 +99,7 @@ fn account_to_proto(state: &State, owner: &PersonRecord, account: &Account) -> p
         raises: account.raises.into(),
         offers: account.offers.into(),
         debited: format_yuan(account.debited.unwrap_or_default()),
-        outside: state.keeps_outside(account.area, state.time()),
+        outside: state.holds_externally(account.area, state.time()),
         uncovered: state.is_uncovered(owner),
     }
 }

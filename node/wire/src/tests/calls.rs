@@ -66,17 +66,17 @@ pub fn calls(source: &mut RandomSource) -> Vec<Call> {
 /// Some values have a wider type than the rules for their fields allow.
 fn make_readable(call: &mut Call) {
     let year = match call {
-        Call::SetCalendar(verb) => &mut verb.year,
-        Call::SetTariff(verb) => &mut verb.year,
-        Call::PayPremium(verb) => &mut verb.year,
-        Call::ReviseBill(verb) if verb.premium.is_some() => &mut verb.year,
-        Call::ActivateRules(verb) => {
-            verb.level = verb.level.max(1);
+        Call::SetCalendar(payload) => &mut payload.year,
+        Call::SetTariff(payload) => &mut payload.year,
+        Call::PayPremium(payload) => &mut payload.year,
+        Call::ReviseBill(payload) if payload.premium.is_some() => &mut payload.year,
+        Call::ActivateRules(payload) => {
+            payload.level = payload.level.max(1);
             return;
         }
-        Call::SetInsuranceStatus(verb) => {
-            if matches!(verb.status, InsuranceStatus::Terminated | InsuranceStatus::Deceased) {
-                verb.status = InsuranceStatus::Normal;
+        Call::SetInsuranceStatus(payload) => {
+            if matches!(payload.status, InsuranceStatus::Terminated | InsuranceStatus::Deceased) {
+                payload.status = InsuranceStatus::Normal;
             }
             return;
         }

@@ -8,18 +8,18 @@ use prost::bytes::Bytes;
 
 fn read<T: Message + Default>(kind: u8, bytes: &[u8]) -> Decoded {
     match decode_checked::<T>(&mut Bytes::copy_from_slice(bytes)) {
-        Ok(message) => Decoded::Equivalent(sealed(kind, &message)),
+        Ok(message) => Decoded::Equivalent(with_checksum(kind, &message)),
         Err(status) => Decoded::Refused(status.message().to_owned()),
     }
 }
 
 /// Encodes a message with its kind before it and its checksum after it.
-fn sealed(kind: u8, message: &impl Message) -> Vec<u8> {
+fn with_checksum(kind: u8, message: &impl Message) -> Vec<u8> {
     let body = message.encode_to_vec();
     [&[kind], body.as_slice(), &crc32fast::hash(&body).to_le_bytes()].concat()
 }
 
-fn seal(bytes: &mut [u8]) {
+fn fix_checksum(bytes: &mut [u8]) {
     if let Some(end) = bytes.len().checked_sub(4).filter(|end| *end > 0) {
         let crc = crc32fast::hash(&bytes[1..end]);
         bytes[end..].copy_from_slice(&crc.to_le_bytes());
@@ -43,11 +43,11 @@ fn fuzz_between_nodes() {
     let body = Bytes::from_static(b"a body");
     let chunk = Bytes::from_static(&[5; 300]);
     let samples = vec![
-        sealed(0, &pb::VoteRequest { header: header(), body: body.clone() }),
-        sealed(1, &pb::AppendStreamRequest { header: header(), sequence: 300, body: body.clone() }),
-        sealed(2, &pb::SnapshotOffsetRequest { header: header(), snapshot: "0000-0001".into() }),
-        sealed(3, &pb::SnapshotOffsetResponse { header: header(), offset: 1 << 40, collects: true }),
-        sealed(
+        with_checksum(0, &pb::VoteRequest { header: header(), body: body.clone() }),
+        with_checksum(1, &pb::AppendStreamRequest { header: header(), sequence: 300, body: body.clone() }),
+        with_checksum(2, &pb::SnapshotOffsetRequest { header: header(), snapshot: "0000-0001".into() }),
+        with_checksum(3, &pb::SnapshotOffsetResponse { header: header(), offset: 1 << 40, collects: true }),
+        with_checksum(
             4,
             &pb::InstallSnapshotRequest {
                 header: header(),
@@ -61,7 +61,7 @@ fn fuzz_between_nodes() {
                 members: body.clone(),
             },
         ),
-        sealed(
+        with_checksum(
             5,
             &pb::ProposeRequest {
                 header: header(),
@@ -71,14 +71,14 @@ fn fuzz_between_nodes() {
                 senders: body.clone(),
             },
         ),
-        sealed(
+        with_checksum(
             6,
             &pb::ProposeResponse { header: header(), answers: body, unknown: true, leader: 12_000_001 },
         ),
-        sealed(7, &pb::ReadIndexRequest { header: header() }),
-        sealed(8, &pb::ReadIndexResponse { header: header(), index: 77, leader: 12_000_001 }),
-        sealed(9, &pb::NodeStatusRequest { header: header(), digest_index: 70, digest_only: true }),
-        sealed(
+        with_checksum(7, &pb::ReadIndexRequest { header: header() }),
+        with_checksum(8, &pb::ReadIndexResponse { header: header(), index: 77, leader: 12_000_001 }),
+        with_checksum(9, &pb::NodeStatusRequest { header: header(), digest_index: 70, digest_only: true }),
+        with_checksum(
             10,
             &pb::NodeStatusResponse {
                 header: header(),
@@ -105,8 +105,11 @@ fn fuzz_between_nodes() {
                 }),
             },
         ),
-        sealed(11, &pb::RevocationListsRequest { header: header(), ..Default::default() }),
-        sealed(12, &pb::RevocationListsResponse { header: header(), lists: Bytes::from_static(&[0x30; 9]) }),
+        with_checksum(11, &pb::RevocationListsRequest { header: header(), ..Default::default() }),
+        with_checksum(
+            12,
+            &pb::RevocationListsResponse { header: header(), lists: Bytes::from_static(&[0x30; 9]) },
+        ),
     ];
     let words: &[&[u8]] = &[&[0xff; 10], &[0x0a], &[0x0b], &[0x80; 5]];
     let format = Format {
@@ -114,7 +117,7 @@ fn fuzz_between_nodes() {
         test: "--lib fuzz_between_nodes",
         samples,
         dictionary: words,
-        fix_checksums: Some(&seal),
+        fix_checksums: Some(&fix_checksum),
         inputs: INPUTS,
         memory_per_byte: 0,
     };

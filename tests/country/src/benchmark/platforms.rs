@@ -66,6 +66,6 @@ impl<'a> Platforms<'a> {
 }
 
 fn aid_in(outcome: Outcome) -> Fen {
-    let receipt = outcome.done().expect("nothing is refused in this run");
-    money::parse(&receipt.bill_revised().expect("the event of a revision").aid)
+    let success = outcome.done().expect("nothing is refused in this run");
+    money::parse(&success.bill_revised().expect("the event of a revision").aid)
 }

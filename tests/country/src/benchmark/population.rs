@@ -162,8 +162,11 @@ pub fn person(family: usize, insurance: Insurance, area: &'static str) -> Person
     Person { account_area, ..Person::new(family, number, insurance, area) }
 }
 
-async fn demand(ledger: &Ledger, role: &Role, verb: &str, fields: Value) -> Done {
-    ledger.submit(role, verb, &fields).await.unwrap_or_else(|reason| panic!("{verb} {fields}: {reason}"))
+async fn demand(ledger: &Ledger, role: &Role, transaction_type: &str, fields: Value) -> Done {
+    ledger
+        .submit(role, transaction_type, &fields)
+        .await
+        .unwrap_or_else(|reason| panic!("{transaction_type} {fields}: {reason}"))
 }
 
 /// Sends a setting that needs a date in the future, and waits for that date.
@@ -171,17 +174,20 @@ async fn put_in_force(
     ledger: &Ledger,
     clock: &Clock,
     role: &Role,
-    verb: &str,
+    transaction_type: &str,
     fields: impl Fn(String) -> Value,
 ) {
     let mut notice = FIRST_NOTICE;
     let date: SystemTime = loop {
         let date = clock.now() + notice;
-        match ledger.submit(role, verb, &fields(calendar::timestamp(date))).await {
+        match ledger.submit(role, transaction_type, &fields(calendar::timestamp(date))).await {
             Ok(_) => break date,
             Err(reason) if reason == "REASON_EFFECTIVE_IN_PAST" => notice *= 2,
-            Err(reason) => panic!("{verb}: {reason}"),
+            Err(reason) => panic!("{transaction_type}: {reason}"),
         }
     };
-    wait_for(2 * notice, format!("the date of {verb}"), async || (clock.now() > date).then_some(())).await;
+    wait_for(2 * notice, format!("the date of {transaction_type}"), async || {
+        (clock.now() > date).then_some(())
+    })
+    .await;
 }

@@ -81,8 +81,8 @@ impl Report {
         let sync = percentile(&self.at_rest.syncs, 0);
         let forecast = province + majority;
         let payment = province + majority + sync;
-        let waits_for_forecast = self.plan.route == Route::Gateway;
-        let floor = if waits_for_forecast { forecast + payment } else { payment };
+        let waits_for_dry_run = self.plan.route == Route::Gateway;
+        let floor = if waits_for_dry_run { forecast + payment } else { payment };
 
         writeln!(
             f,
@@ -104,7 +104,7 @@ impl Report {
             f,
             "  payment  {payment:6.1} = {province:.1} to the leader and back + {majority:.1} to a majority and back + {sync:.1} for a sync"
         )?;
-        if waits_for_forecast {
+        if waits_for_dry_run {
             writeln!(f, "  forecast {forecast:6.1} = the same without a sync")?;
         }
         writeln!(

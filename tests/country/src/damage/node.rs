@@ -167,11 +167,11 @@ async fn examine(
     if days.all(|(name, lines)| fs::read(dir.join(name)).is_ok_and(|now| now.starts_with(lines))) {
         return Ok(Outcome::Complete);
     }
-    let trail = Invocation::new(program::gongji(), &[&"trail", dir]).finish(&country.clock).await;
-    if trail.code == Some(8) {
+    let audit_log = Invocation::new(program::gongji(), &[&"trail", dir]).finish(&country.clock).await;
+    if audit_log.code == Some(8) {
         Ok(Outcome::Reported)
     } else {
-        Err(format!("its audit log lacks lines: {trail:?}"))
+        Err(format!("its audit log lacks lines: {audit_log:?}"))
     }
 }
 

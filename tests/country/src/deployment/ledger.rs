@@ -134,9 +134,10 @@ impl Ledger {
     }
 
     /// Sends a transaction until it is decided. The error is the reason of a refusal.
-    pub async fn submit(&self, role: &Role, verb: &str, fields: &Value) -> Result<Done, String> {
+    pub async fn submit(&self, role: &Role, transaction_type: &str, fields: &Value) -> Result<Done, String> {
         let request_id = RequestId::at(self.clock.now()).to_string();
-        let transaction = json!({"request_id": request_id, "caller": role.caller(), verb: fields});
+        let transaction =
+            json!({"request_id": request_id, "caller": role.caller(), transaction_type: fields});
         let answer = self.exchange(role, Method::POST, "/v1/transactions", transaction.to_string()).await;
         let mut answer = answer.unwrap_or_else(|error| panic!("{transaction}: {error}"));
         Done::of(answer["result"].take())

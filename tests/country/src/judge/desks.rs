@@ -30,7 +30,7 @@ struct Attribution {
     name: String,
     serial: String,
     approver: Option<String>,
-    verb: String,
+    transaction_type: String,
     outcome: String,
 }
 
@@ -49,7 +49,7 @@ pub fn compare_decisions(country: &Country, export: &[Value]) {
                 name: item.team.maker.name(),
                 serial: country.desk(item.team.maker).serial.clone(),
                 approver: item.team.approver.map(Clerk::login),
-                verb: item.verb.clone(),
+                transaction_type: item.transaction_type.clone(),
                 outcome: text(&result["outcome"]).into(),
             };
             assert_eq!(attribution(line), expected, "item {}", item.id);
@@ -71,7 +71,10 @@ fn attribution(line: &Value) -> Attribution {
         name: text(&sender["name"]).into(),
         serial: text(&sender["serial"]).into(),
         approver: sender["approver"].as_str().filter(|login| !login.is_empty()).map(String::from),
-        verb: keys.find(|key| !["request_id", "caller"].contains(&key.as_str())).expect("a verb").clone(),
+        transaction_type: keys
+            .find(|key| !["request_id", "caller"].contains(&key.as_str()))
+            .expect("a verb")
+            .clone(),
         outcome: text(&line["outcome"]).into(),
     }
 }

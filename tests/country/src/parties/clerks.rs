@@ -44,7 +44,7 @@ pub struct Team {
 
 impl Team {
     /// The staff who send a verb for a role. None if that is the job of a program.
-    pub fn of(role: &Role, verb: &str) -> Option<Team> {
+    pub fn of(role: &Role, transaction_type: &str) -> Option<Team> {
         let office = match role {
             Role::Nation => NATIONAL,
             Role::Province(code) | Role::Agency(code) => code,
@@ -54,12 +54,12 @@ impl Team {
         };
         let clerk = |role| Clerk { office, role };
         let approver = Some(clerk(Clerk::APPROVER));
-        if AT_ONCE.contains(&verb) {
+        if AT_ONCE.contains(&transaction_type) {
             Some(Team { maker: clerk(Clerk::COUNTER), approver: None })
-        } else if CORRECTIONS.contains(&verb) {
+        } else if CORRECTIONS.contains(&transaction_type) {
             Some(Team { maker: clerk(Clerk::COUNTER), approver })
         } else {
-            CLEARING.contains(&verb).then_some(Team { maker: clerk(Clerk::FINANCE), approver })
+            CLEARING.contains(&transaction_type).then_some(Team { maker: clerk(Clerk::FINANCE), approver })
         }
     }
 }
@@ -68,7 +68,7 @@ impl Team {
 pub struct SentItem {
     pub id: String,
     pub team: Team,
-    pub verb: String,
+    pub transaction_type: String,
     /// The result of each of its transactions, as the desk has shown it.
     pub results: Vec<Value>,
 }
@@ -76,7 +76,7 @@ pub struct SentItem {
 /// A piece of work: transactions of one verb.
 pub struct Work<'a> {
     pub team: Team,
-    pub verb: &'a str,
+    pub transaction_type: &'a str,
     pub fields: &'a [Value],
     /// The moment at which the desk is killed, if it is: from 0 at the click on "send" to 1 at about the outcome.
     pub kill_at: Option<f64>,
@@ -94,7 +94,8 @@ pub enum Ending {
 impl Work<'_> {
     /// Drafts an item and sees it through. One that the desk no longer accepts is made again.
     pub async fn carry_out(mut self, desk: &Desk) -> Ending {
-        let transactions: Vec<Value> = self.fields.iter().map(|fields| json!({self.verb: fields})).collect();
+        let transactions: Vec<Value> =
+            self.fields.iter().map(|fields| json!({self.transaction_type: fields})).collect();
         let request = json!({"transactions": transactions});
         for _ in 0..MAX_DRAFTS {
             let started = Instant::now();
@@ -115,7 +116,12 @@ impl Work<'_> {
             };
             if let (Some((item, team)), ()) = tokio::join!(self.send(desk, id), kill) {
                 let results = items(&item["steps"]).iter().map(|step| step["result"].clone()).collect();
-                return Ending::Sent(SentItem { id: id.into(), team, verb: self.verb.into(), results });
+                return Ending::Sent(SentItem {
+                    id: id.into(),
+                    team,
+                    transaction_type: self.transaction_type.into(),
+                    results,
+                });
             }
         }
         panic!("{MAX_DRAFTS} items in a row were outdated: {request}");

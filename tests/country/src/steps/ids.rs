@@ -30,14 +30,14 @@ fn hand_out_card(country: &mut Country, index: usize, number: String) -> String 
 }
 
 /// The insurer changes an id. Money that another area keeps would follow it, so the nation does it then.
-async fn change_id(country: &mut Country, index: usize, verb: &str, fields: Value) {
+async fn change_id(country: &mut Country, index: usize, transaction_type: &str, fields: Value) {
     let person = &country.people[index];
     let is_left = person.account_area.is_some_and(|area| area != person.area);
     let refusals = crate::expected::Refusals::default()
         .certain(is_left && country.balance_inside(index) > 0, "ACCOUNT_ELSEWHERE")
         .possible(is_left, "ACCOUNT_ELSEWHERE");
-    if country.ask(&person.agency(), verb, fields.clone(), refusals).await.is_none() {
-        country.demand(&Role::Nation, verb, fields).await;
+    if country.ask(&person.agency(), transaction_type, fields.clone(), refusals).await.is_none() {
+        country.demand(&Role::Nation, transaction_type, fields).await;
     }
 }
 

@@ -128,10 +128,10 @@ pub async fn run(target: &AccountsArgs, args: &CompareArgs) -> Result<Exit, CliE
     }
     let book = Table::open(&args.theirs, &kinds::BOOK, TableOptions::for_lookups(key), &Terminal)?;
     let mut rows = book.rows()?;
-    let is_outside = client.province(scope.province()).await?.value.accounts_outside;
-    spent::require_column(&rows, &scope, is_outside)?;
+    let is_externally_held = client.province(scope.province()).await?.value.accounts_outside;
+    spent::require_column(&rows, &scope, is_externally_held)?;
     // A book may have both balances and frozen money. Of an account that is kept outside, the ledger has only the latter.
-    let column = if is_outside {
+    let column = if is_externally_held {
         rows.first_of(&["frozen", "amount", "balance"])
     } else {
         rows.first_of(&["amount", "balance", "frozen"])
@@ -162,7 +162,7 @@ pub async fn run(target: &AccountsArgs, args: &CompareArgs) -> Result<Exit, CliE
     }
     comparison.spent = spent_rows.map(|rows| rows.compare(&book, &mut comparison)).transpose()?;
     let exit = comparison.report(index);
-    if !compares_spent && (is_outside || rows.has(spent::COLUMN)) {
+    if !compares_spent && (is_externally_held || rows.has(spent::COLUMN)) {
         eprintln!(
             "{}",
             tr!(

@@ -11,7 +11,7 @@ use crate::json;
 use crate::show;
 use ledger::{Answer, Outcome, RequestId, Sender, Senders, Stamp, Transaction};
 use node::offline::backup::{Restore, create};
-use node::state::batch::{Batch, SealedTransactions};
+use node::state::batch::{Batch, SignedTransactions};
 use node::state::{Entry, LogId, State};
 use node::wire;
 use node::wire::json::Malformed;
@@ -129,7 +129,7 @@ impl Import<'_> {
         if self.lines.is_empty() {
             return Ok(());
         }
-        let mut content = SealedTransactions::from(std::mem::take(&mut self.transactions));
+        let mut content = SignedTransactions::from(std::mem::take(&mut self.transactions));
         let senders = std::mem::take(&mut self.senders);
         // Entries from before there were senders keep their encoding.
         if senders.runs().any(|(_, sender)| sender.is_some()) {

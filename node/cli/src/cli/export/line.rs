@@ -23,7 +23,7 @@ pub struct ExportLine {
     pub index: String,
     pub place: u32,
     pub stamp: String,
-    /// In the form that `gongji query receipt --caller` accepts.
+    /// In the form that `gongji query success --caller` accepts.
     pub caller: String,
     /// Absent in an export by party, if the reader may know only the events.
     #[serde(skip_serializing_if = "Value::is_null")]
@@ -107,11 +107,11 @@ fn line(decision: &Decision, by: Selection) -> Option<ExportLine> {
     };
     let line = ExportLine { caller: format_caller(&decision.caller), transaction, ..ExportLine::default() };
     Some(match &decision.outcome {
-        Outcome::Done(receipt) | Outcome::Reversed { receipt, .. } => ExportLine {
-            index: receipt.index.to_string(),
-            place: receipt.place,
+        Outcome::Done(success) | Outcome::Reversed { success, .. } => ExportLine {
+            index: success.index.to_string(),
+            place: success.place,
             outcome: "OUTCOME_DONE".into(),
-            events: Some(receipt.events.iter().map(json::without_defaults).collect()),
+            events: Some(success.events.iter().map(json::without_defaults).collect()),
             ..line
         },
         Outcome::Refused(refused) => ExportLine {
@@ -238,7 +238,7 @@ pub fn read<E: Into<LineError>>(
 mod tests {
     use super::*;
     use crate::cli::submit::refusal;
-    use client::{Reason, Receipt, RequestId};
+    use client::{Reason, RequestId, Success};
     use std::time::Duration;
 
     #[test]
@@ -252,7 +252,7 @@ mod tests {
         };
         let event = v1::event::Kind::AreaRegistered(v1::AreaRegistered { area: "320500".into() });
         let events = vec![v1::Event { kind: Some(event) }];
-        let done = Outcome::Done(Receipt { request_id, index: 7, place: 0, repeated: false, events });
+        let done = Outcome::Done(Success { request_id, index: 7, place: 0, repeated: false, events });
         let refused = Outcome::Refused(refusal(request_id, Reason::AreaExists, 7, 1));
         let decision = |outcome, transaction| Decision { caller: Caller::National, outcome, transaction };
         let mut entry = Entry {

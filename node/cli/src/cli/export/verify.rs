@@ -19,7 +19,7 @@ use std::time::SystemTime;
 const MAX_LISTED_PROBLEMS: usize = 20;
 
 /// A message that was signed by its sender.
-struct SealedMessage {
+struct SignedMessage {
     signer: Holder,
     hashes: HashSet<TreeHash>,
 }
@@ -42,7 +42,7 @@ struct Verifier {
     /// The log index of the last line.
     index: String,
     /// The signed messages from which its log entry has come.
-    messages: Vec<SealedMessage>,
+    messages: Vec<SignedMessage>,
     /// True if this entry begins the ledger. The nodes themselves have sent it.
     is_genesis: bool,
     report: Report,
@@ -77,7 +77,7 @@ impl Verifier {
             let hashes = seal.hashes.as_chunks::<32>().0;
             match check_seal(&seal, hashes, &self.authorities, &self.ledger, time) {
                 Ok(signer) => {
-                    self.messages.push(SealedMessage { signer, hashes: hashes.iter().copied().collect() });
+                    self.messages.push(SignedMessage { signer, hashes: hashes.iter().copied().collect() });
                 }
                 Err(refused) => self.report.problems.push(tr!(
                     "{place}: a signature is refused: {refused}",
@@ -97,7 +97,7 @@ impl Verifier {
         let message = self.messages.iter().find(|message| message.hashes.contains(&hash));
         let call = transaction.call.as_ref().ok_or_else(|| malformed("transaction"))?;
         match message {
-            Some(SealedMessage { signer, .. }) if may_sign_call(&signer.names, &caller, call) => {
+            Some(SignedMessage { signer, .. }) if may_sign_call(&signer.names, &caller, call) => {
                 *self.report.by_signer.entry(signer.names[0].to_string()).or_default() += 1;
             }
             unsigned => {

@@ -237,7 +237,7 @@ fn source_rows(owner: &Value, spendable: &Value) -> Vec<Value> {
     }
     let row = |source: &Value| {
         let mut row = source_row(source);
-        if source["relation"].is_null() && person::is_outside(owner) {
+        if source["relation"].is_null() && person::is_externally_held(owner) {
             row["amount"] = tr!("unknown").into();
         }
         row

@@ -11,7 +11,7 @@ fn fen(amount: &Value) -> Option<i128> {
 }
 
 /// The part of the fee that neither the insurance fund has paid, nor the ledger has seen.
-fn paid_outside(payment: &Value) -> Option<i128> {
+fn paid_externally(payment: &Value) -> Option<i128> {
     if payment["partial"] == true {
         return None;
     }
@@ -25,8 +25,9 @@ fn has_own_part(payment: &Value) -> bool {
 
 /// True if the own account may have paid something that the ledger has not seen.
 fn is_own_part_unknown(payment: &Value) -> bool {
-    let is_outside = payment["own_skipped"] == "REASON_ACCOUNT_OUTSIDE" || paid_outside(payment).is_some();
-    is_outside && !has_own_part(payment)
+    let is_externally_held =
+        payment["own_skipped"] == "REASON_ACCOUNT_OUTSIDE" || paid_externally(payment).is_some();
+    is_externally_held && !has_own_part(payment)
 }
 
 /// The record of a payment, for people.
@@ -68,7 +69,7 @@ pub(super) fn without_hidden_sums(mut record: Value) -> Value {
 
 /// What the sums of a payment do not tell: money outside the ledger, and recoveries.
 fn remarks(payment: &Value) -> String {
-    let outside = paid_outside(payment)
+    let outside = paid_externally(payment)
         .map(|amount| tr!("another {amount} yuan were paid outside the ledger", yuan::text(amount)));
     outside.into_iter().chain(recoveries(payment)).collect::<Vec<_>>().join(&tr!("; "))
 }

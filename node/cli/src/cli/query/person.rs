@@ -12,7 +12,7 @@ const DAY_MS: u64 = 86_400_000;
 const DEFAULT_LAST_BILL_DAYS: u64 = 30;
 
 /// True if the person's province keeps the account in its own book.
-pub(super) fn is_outside(person: &Value) -> bool {
+pub(super) fn is_externally_held(person: &Value) -> bool {
     person["account"]["outside"] == true
 }
 
@@ -23,7 +23,7 @@ pub(super) fn is_deceased(person: &Value) -> bool {
 /// The record of a person, for people.
 pub(super) fn record(person: &Value) -> String {
     let mut shown = person.clone();
-    if is_outside(person) {
+    if is_externally_held(person) {
         shown["account"] = without_balance(&person["account"]);
     }
     show::record(&shown)
@@ -31,7 +31,7 @@ pub(super) fn record(person: &Value) -> String {
 
 /// The balances of a person, for people.
 pub(super) fn balances(balances: &Value, person: &Value) -> String {
-    if is_outside(person) { show::record(&without_balance(balances)) } else { show::record(balances) }
+    if is_externally_held(person) { show::record(&without_balance(balances)) } else { show::record(balances) }
 }
 
 /// The sums of an account that is kept outside, without those that would be taken for its balance or its turnover.
@@ -56,7 +56,7 @@ pub(super) fn headline(person: &Value, spendable: &Value, policy: &Value) -> Str
     } else {
         [spendable_now(person, spendable), None]
     };
-    let outside = is_outside(person)
+    let outside = is_externally_held(person)
         .then(|| tr!("the province keeps the own account in its book, and its platform has the balance"));
     lines.into_iter().chain([outside]).flatten().collect::<Vec<_>>().join("\n")
 }
@@ -66,7 +66,7 @@ fn spendable_now(person: &Value, spendable: &Value) -> Option<String> {
     let [amount, area, refusal] =
         ["amount", "area", "refusal"].map(|field| show::format_value(field, &spendable[field]));
     let has_donors = rows(&spendable["sources"]).iter().any(|source| !source["relation"].is_null());
-    Some(match (is_outside(person), refusal.is_empty()) {
+    Some(match (is_externally_held(person), refusal.is_empty()) {
         (false, true) => tr!("{amount} yuan would pay a bill in {area} now", amount, area),
         (false, false) => tr!("a bill would be refused now: {refusal}", refusal),
         (true, _) if !has_donors => return None,
@@ -84,7 +84,7 @@ fn death(person: &Value) -> String {
 
 /// What the account of a person who has died may still pay (rule `death-last-bills`).
 fn last_bills(person: &Value, policy: &Value) -> Option<String> {
-    let can_pay = person["account"].is_object() && !is_outside(person);
+    let can_pay = person["account"].is_object() && !is_externally_held(person);
     let is_suspended = ["suspension", "account_stop"].iter().any(|field| !person[field].is_null());
     if !can_pay || person["wallet_active"] != true || is_suspended {
         return None;

@@ -4,43 +4,40 @@ use crate::cli_error::{CliError, Exit};
 use crate::{json, show};
 use client::v1::event::Kind;
 use client::v1::{Event, LegPaid, Reason, Skipped};
-use client::{Outcome, Receipt, Refused};
+use client::{Outcome, Refused, Success};
 use comfy_table::Cell;
 
 /// The events of a transaction that was done, and its place in the ledger.
-pub fn done(receipt: &Receipt, caller: &str, is_forecast: bool) -> String {
-    let mut lines: Vec<String> = receipt.events.iter().map(|event| describe(event, is_forecast)).collect();
-    let position = format!("{}-{}", receipt.index, receipt.place);
-    if is_forecast {
+pub fn done(success: &Success, caller: &str, is_dry_run: bool) -> String {
+    let mut lines: Vec<String> = success.events.iter().map(|event| describe(event, is_dry_run)).collect();
+    let position = format!("{}-{}", success.index, success.place);
+    if is_dry_run {
         lines.push(tr!("dry run, nothing was changed: it would be done for {caller}", caller));
-    } else if receipt.repeated {
+    } else if success.repeated {
         lines.push(tr!("done earlier at {position} for {caller}, and not done again", position, caller));
     } else {
         lines.push(tr!(
             "done at {position} for {caller}, request id {id}",
             position,
             caller,
-            receipt.request_id
+            success.request_id
         ));
     }
     lines.join("\n")
 }
 
-fn describe(event: &Event, is_forecast: bool) -> String {
+fn describe(event: &Event, is_dry_run: bool) -> String {
     let record = || show::record(&json::with_defaults(event));
     match &event.kind {
         Some(Kind::Settled(paid)) => {
-            let heading = if is_forecast { tr!("would pay") } else { tr!("payment {id}", paid.payment) };
+            let heading = if is_dry_run { tr!("would pay") } else { tr!("payment {id}", paid.payment) };
             let own_skipped = paid.own_skipped.map(|_| paid.own_skipped());
             format!("{heading}\n{}", payers(&paid.own, own_skipped, &paid.legs, &paid.skipped, &paid.cash))
         }
         Some(Kind::SpendAuthorised(held)) => {
             let until = show::format_value("expires_at", &json::with_defaults(held)["expires_at"]);
-            let heading = if is_forecast {
-                tr!("would hold")
-            } else {
-                tr!("hold {id}, until {time}", held.hold, until)
-            };
+            let heading =
+                if is_dry_run { tr!("would hold") } else { tr!("hold {id}, until {time}", held.hold, until) };
             let own_skipped = held.own_skipped.map(|_| held.own_skipped());
             format!("{heading}\n{}", payers(&held.own, own_skipped, &held.legs, &held.skipped, &held.cash))
         }
@@ -84,10 +81,10 @@ fn relative(relation: &str) -> String {
 }
 
 /// The error for a refusal: its reason, what would have been possible, and the advice of the catalogue.
-pub fn refused(refused: &Refused, caller: &str, is_forecast: bool) -> CliError {
+pub fn refused(refused: &Refused, caller: &str, is_dry_run: bool) -> CliError {
     let reason = program::i18n::reason(refused.reason);
     let name = refused.text().name;
-    let message = if is_forecast {
+    let message = if is_dry_run {
         tr!("would be refused: {reason} ({name})", reason, name)
     } else {
         tr!("refused: {reason} ({name})", reason, name)

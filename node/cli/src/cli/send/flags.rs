@@ -1,7 +1,7 @@
 //! A command for each verb, with a flag for each field. It converts between flags and the JSON of a message.
 
 use super::kept::kept_fields;
-use super::verbs::{Choice, Field, Form, VERBS, Verb};
+use super::transaction_types::{Choice, Field, Form, TRANSACTION_TYPES, TransactionType};
 use crate::cli::submit;
 use crate::cli_error::CliError;
 use crate::scheme;
@@ -19,19 +19,19 @@ const NOW: &str = "now";
 const CLEAR: &str = "clear";
 
 /// The verbs that have a command. A fingerprint is never typed: `gongji scheme key` computes it from the key.
-pub fn offered_verbs() -> impl Iterator<Item = &'static Verb> {
-    VERBS.iter().filter(|verb| verb.name != "set_person_keys")
+pub fn offered_transaction_types() -> impl Iterator<Item = &'static TransactionType> {
+    TRANSACTION_TYPES.iter().filter(|transaction_type| transaction_type.name != "set_person_keys")
 }
 
 /// The fields that `--clear` takes. Yes and no are named by their values.
-fn clearable_fields(verb: &Verb) -> impl Iterator<Item = &Field> {
-    kept_fields(verb).filter(|field| !matches!(field.form, Form::Bool))
+fn clearable_fields(transaction_type: &TransactionType) -> impl Iterator<Item = &Field> {
+    kept_fields(transaction_type).filter(|field| !matches!(field.form, Form::Bool))
 }
 
 /// A verb with the values of its fields.
 #[derive(Clone, Debug)]
 pub struct Call {
-    pub verb: &'static Verb,
+    pub transaction_type: &'static TransactionType,
     /// The message of the verb, as proto3 JSON. A field that is cleared is null.
     pub fields: Value,
 }
@@ -39,7 +39,7 @@ pub struct Call {
 impl Subcommand for Call {
     fn augment_subcommands(send: Command) -> Command {
         // Other commands do not wait for the descriptors to be read.
-        send.defer(|send| send.subcommands(offered_verbs().map(command)))
+        send.defer(|send| send.subcommands(offered_transaction_types().map(command)))
     }
 
     fn augment_subcommands_for_update(send: Command) -> Command {
@@ -47,22 +47,24 @@ impl Subcommand for Call {
     }
 
     fn has_subcommand(name: &str) -> bool {
-        offered_verbs().any(|verb| verb.command == name)
+        offered_transaction_types().any(|transaction_type| transaction_type.command == name)
     }
 }
 
 impl FromArgMatches for Call {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Call, clap::Error> {
-        let no_verb = || clap::Error::new(ErrorKind::MissingSubcommand);
-        let (name, matches) = matches.subcommand().ok_or_else(no_verb)?;
-        let verb = offered_verbs().find(|verb| verb.command == name).ok_or_else(no_verb)?;
-        let mut call = Call { verb, fields: json!({}) };
-        for field in &verb.fields {
+        let no_transaction_type = || clap::Error::new(ErrorKind::MissingSubcommand);
+        let (name, matches) = matches.subcommand().ok_or_else(no_transaction_type)?;
+        let transaction_type = offered_transaction_types()
+            .find(|transaction_type| transaction_type.command == name)
+            .ok_or_else(no_transaction_type)?;
+        let mut call = Call { transaction_type, fields: json!({}) };
+        for field in &transaction_type.fields {
             if let Some(value) = given_value(field, matches) {
                 call.set(field, value);
             }
         }
-        for field in clearable_fields(verb) {
+        for field in clearable_fields(transaction_type) {
             if matches.get_many::<String>(CLEAR).into_iter().flatten().any(|flag| *flag == field.flag) {
                 if call.names(field) {
                     let message = tr!("--{} is both given and cleared", field.flag);
@@ -91,7 +93,7 @@ fn given_value(field: &Field, matches: &ArgMatches) -> Option<Value> {
 impl Call {
     /// The transaction, without a request id and a caller.
     pub fn to_json(&self) -> Value {
-        json!({ self.verb.name.as_str(): self.message() })
+        json!({ self.transaction_type.name.as_str(): self.message() })
     }
 
     /// The message of the verb, without the fields that are cleared.
@@ -106,14 +108,16 @@ impl Call {
 
     /// Gives a value to a field that the verb has, unless it has one.
     pub fn set_default(&mut self, name: &str, value: &str) {
-        if self.verb.fields.iter().any(|field| field.path == [name]) && self.fields[name].is_null() {
+        if self.transaction_type.fields.iter().any(|field| field.path == [name])
+            && self.fields[name].is_null()
+        {
             self.fields[name] = value.into();
         }
     }
 
     /// The times that are given as "now".
     pub fn fields_for_now(&self) -> Vec<&'static Field> {
-        self.verb
+        self.transaction_type
             .fields
             .iter()
             .filter(|field| matches!(field.form, Form::Time) && self.value_of(field) == NOW)
@@ -130,8 +134,8 @@ impl Call {
 
     /// The verb and the flags that make this call.
     pub fn to_arguments(&self) -> Vec<String> {
-        let mut words = vec![self.verb.command.clone()];
-        for field in &self.verb.fields {
+        let mut words = vec![self.transaction_type.command.clone()];
+        for field in &self.transaction_type.fields {
             let flag = format!("--{}", field.flag);
             match self.value_of(field) {
                 Value::Null if self.names(field) => words.extend([format!("--{CLEAR}"), field.flag.clone()]),
@@ -150,14 +154,16 @@ impl Call {
 
     /// The error for the problem of a field such as `settle.amount`, which names its flag.
     pub fn bad_field(&self, path: &str, problem: &str) -> CliError {
-        let within_verb = path.split_once('.').filter(|(verb, _)| *verb == self.verb.name);
+        let within_transaction_type = path
+            .split_once('.')
+            .filter(|(transaction_type, _)| *transaction_type == self.transaction_type.name);
         // The element of a list has its index in brackets.
-        let wanted = within_verb.and_then(|(_, rest)| rest.split('[').next());
+        let wanted = within_transaction_type.and_then(|(_, rest)| rest.split('[').next());
         let is_meant = |field: &&Field| {
             let is_within = |length| Some(field.path[..length].join(".").as_str()) == wanted;
             (1..=field.path.len()).any(is_within) || wanted.is_some() && field.oneof.as_deref() == wanted
         };
-        let meant: Vec<&Field> = self.verb.fields.iter().filter(is_meant).collect();
+        let meant: Vec<&Field> = self.transaction_type.fields.iter().filter(is_meant).collect();
         let flags: Vec<String> = meant.iter().map(|field| format!("--{}", field.flag)).collect();
 
         let message = if meant.is_empty() {
@@ -168,7 +174,7 @@ impl Call {
         } else {
             tr!("{field}: {}", flags.join(" | "), FIELD.translate(problem))
         };
-        CliError::usage(message).next(format!("gongji send {} --help", self.verb.command))
+        CliError::usage(message).next(format!("gongji send {} --help", self.transaction_type.command))
     }
 }
 
@@ -193,23 +199,23 @@ pub fn format_value(field: &Field, value: &Value) -> String {
 }
 
 /// The command of a verb, in the language of the user.
-fn command(verb: &'static Verb) -> Command {
-    let mut command = Command::new(verb.command.as_str())
-        .about(verb.summary.trim_end_matches('.'))
-        .before_help(&verb.description)
+fn command(transaction_type: &'static TransactionType) -> Command {
+    let mut command = Command::new(transaction_type.command.as_str())
+        .about(transaction_type.summary.trim_end_matches('.'))
+        .before_help(&transaction_type.description)
         .help_template("{before-help}{usage-heading} {usage}\n\n{all-args}{after-help}")
-        .hide(verb.is_deprecated)
-        .args(verb.fields.iter().map(argument));
-    let clearable: Vec<&str> = clearable_fields(verb).map(|field| field.flag.as_str()).collect();
+        .hide(transaction_type.is_deprecated)
+        .args(transaction_type.fields.iter().map(argument));
+    let clearable: Vec<&str> = clearable_fields(transaction_type).map(|field| field.flag.as_str()).collect();
     if !clearable.is_empty() {
         let clear = Arg::new(CLEAR).long(CLEAR).value_name("FIELD").help(clear_help());
         let fields = PossibleValuesParser::new(clearable);
         command = command.arg(clear.action(ArgAction::Append).value_delimiter(',').value_parser(fields));
     }
-    if verb.name != verb.command {
-        command = command.alias(verb.name.as_str());
+    if transaction_type.name != transaction_type.command {
+        command = command.alias(transaction_type.name.as_str());
     }
-    if let Some(example) = example(verb) {
+    if let Some(example) = example(transaction_type) {
         command = command.after_help(program::help::examples_section([example.as_str()]));
     }
     if !is_chinese() {
@@ -217,18 +223,18 @@ fn command(verb: &'static Verb) -> Command {
     }
 
     // The API has no Chinese comments, but a Chinese name for each verb, field and value.
-    let name = chinese(&verb.name).unwrap_or(&verb.summary);
+    let name = chinese(&transaction_type.name).unwrap_or(&transaction_type.summary);
     program::help::localize(command).about(name).before_help(name).mut_args(|argument| {
-        let field = verb.fields.iter().find(|field| argument.get_id() == field.flag.as_str());
+        let field = transaction_type.fields.iter().find(|field| argument.get_id() == field.flag.as_str());
         let other_help = if argument.get_id() == CLEAR { clear_help() } else { String::new() };
         argument.help(field.map_or(other_help, chinese_help))
     })
 }
 
 /// The example of `gongji submit --example` as a command.
-fn example(verb: &'static Verb) -> Option<String> {
-    let mut transaction: Value = serde_json::from_str(&submit::example(&verb.name).ok()?).ok()?;
-    let call = Call { verb, fields: transaction[&verb.name].take() };
+fn example(transaction_type: &'static TransactionType) -> Option<String> {
+    let mut transaction: Value = serde_json::from_str(&submit::example(&transaction_type.name).ok()?).ok()?;
+    let call = Call { transaction_type, fields: transaction[&transaction_type.name].take() };
     Some(format!("gongji send {}", call.to_arguments().join(" ")))
 }
 

@@ -1,6 +1,6 @@
 //! The fields that a command leaves as they are, unless it names them.
 
-use super::verbs::{Field, Form, Verb};
+use super::transaction_types::{Field, Form, TransactionType};
 use desk::versions::Setting;
 use serde_json::Value;
 
@@ -19,13 +19,13 @@ const NAMING: [&str; 11] = [
     "insurance",
 ];
 /// The verbs that replace a part of a record, which has no dated versions.
-const RECORD_VERBS: [&str; 3] = ["enrol_person", "register_institution", "set_direct_limits"];
+const RECORD_TRANSACTION_TYPES: [&str; 3] = ["enrol_person", "register_institution", "set_direct_limits"];
 
 /// The fields of a verb that keep their values unless they are named. One of a oneof must be named in any case.
-pub fn kept_fields(verb: &Verb) -> impl Iterator<Item = &Field> {
-    let replaces =
-        RECORD_VERBS.contains(&verb.name.as_str()) || Setting::of(&verb.name, &Value::Null).is_some();
-    verb.fields.iter().filter(move |field| {
+pub fn kept_fields(transaction_type: &TransactionType) -> impl Iterator<Item = &Field> {
+    let replaces = RECORD_TRANSACTION_TYPES.contains(&transaction_type.name.as_str())
+        || Setting::of(&transaction_type.name, &Value::Null).is_some();
+    transaction_type.fields.iter().filter(move |field| {
         replaces
             && !NAMING.contains(&field.flag.as_str())
             && field.oneof.is_none()

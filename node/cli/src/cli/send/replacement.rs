@@ -3,7 +3,7 @@
 
 use super::flags::{Call, format_value};
 use super::kept::kept_fields;
-use super::verbs::{Field, Verb};
+use super::transaction_types::{Field, TransactionType};
 use crate::cli_error::{CliError, Exit};
 use client::{Client, Error};
 use desk::versions::{Setting, start, time_in};
@@ -17,16 +17,18 @@ const DECISIONS: [(&str, &str); 2] = [("set_retired", "retired"), ("set_coverage
 /// # Errors
 /// The present values cannot be read, a choice is left open, or a version for a later date would undo the change.
 pub async fn complete(client: &Client, mut call: Call) -> Result<Call, CliError> {
-    if let Some((_, flag)) = DECISIONS.iter().find(|(verb, _)| *verb == call.verb.name) {
+    if let Some((_, flag)) =
+        DECISIONS.iter().find(|(transaction_type, _)| *transaction_type == call.transaction_type.name)
+    {
         require(&call, flag)?;
     }
     let unread = |error: Error| {
         CliError::from(error).because(tr!("the present setting cannot be read, so nothing was sent"))
     };
-    let Some(setting) = Setting::of(&call.verb.name, &call.fields) else {
+    let Some(setting) = Setting::of(&call.transaction_type.name, &call.fields) else {
         if let Some(before) = read_record(client, &call).await.map_err(unread)? {
             keep(&mut call, &before);
-            show(&changes(call.verb, &before, &call.fields));
+            show(&changes(call.transaction_type, &before, &call.fields));
         }
         return Ok(call);
     };
@@ -38,7 +40,7 @@ pub async fn complete(client: &Client, mut call: Call) -> Result<Call, CliError>
             .expect("the fields were checked, and a version is in force")
     };
     let mut before = compare(&call).before;
-    if call.verb.name == "set_account_keeping" && start(&before).is_none() {
+    if call.transaction_type.name == "set_account_keeping" && start(&before).is_none() {
         require(&call, "outside")?;
     }
     // An opening that is over says nothing about the end of the next one.
@@ -48,7 +50,7 @@ pub async fn complete(client: &Client, mut call: Call) -> Result<Call, CliError>
     keep(&mut call, &before);
 
     let replacement = compare(&call);
-    let changes = changes(call.verb, &before, &replacement.after);
+    let changes = changes(call.transaction_type, &before, &replacement.after);
     // Of several versions for one date, the last one counts.
     let next = replacement.later.chunk_by(|left, right| start(left) == start(right)).next();
     if let Some(next) = next.and_then(<[Value]>::last).filter(|next| !has_ended(&replacement.after, next)) {
@@ -69,7 +71,7 @@ fn require(call: &Call, flag: &str) -> Result<(), CliError> {
 /// The fields that would change nothing, for a verb that replaces a part of a record. None for another verb.
 async fn read_record(client: &Client, call: &Call) -> Result<Option<Value>, Error> {
     let text = |name: &str| call.fields[name].as_str().unwrap_or_default();
-    Ok(match call.verb.name.as_str() {
+    Ok(match call.transaction_type.name.as_str() {
         "enrol_person" => match client.person(text("person")).await {
             Err(Error::Absent { .. }) => None,
             found => Some(json!({"retired": found?.value.retired})),
@@ -93,7 +95,7 @@ fn has_ended(version: &Value, other: &Value) -> bool {
 }
 
 fn keep(call: &mut Call, before: &Value) {
-    for field in kept_fields(call.verb) {
+    for field in kept_fields(call.transaction_type) {
         if !call.names(field) {
             call.set(field, value_in(before, field));
         }
@@ -113,8 +115,12 @@ struct Change {
     new: Value,
 }
 
-fn changes(verb: &'static Verb, before: &Value, after: &Value) -> Vec<Change> {
-    let fields = verb.fields.iter().filter(|field| field.oneof.is_some()).chain(kept_fields(verb));
+fn changes(transaction_type: &'static TransactionType, before: &Value, after: &Value) -> Vec<Change> {
+    let fields = transaction_type
+        .fields
+        .iter()
+        .filter(|field| field.oneof.is_some())
+        .chain(kept_fields(transaction_type));
     let all = fields.map(|field| Change { field, old: value_in(before, field), new: value_in(after, field) });
     all.filter(|change| change.old != change.new).collect()
 }

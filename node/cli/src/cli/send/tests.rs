@@ -1,5 +1,5 @@
-use super::flags::offered_verbs;
-use super::verbs::{Form, VERBS};
+use super::flags::offered_transaction_types;
+use super::transaction_types::{Form, TRANSACTION_TYPES};
 use super::*;
 use crate::cli::{Cli, Command};
 use clap::Parser;
@@ -30,16 +30,19 @@ fn request(names: &str, line: &str) -> Result<Request, CliError> {
 
 /// The example of each verb, as a call and as a transaction.
 fn examples() -> impl Iterator<Item = (Call, v1::Transaction)> {
-    offered_verbs().map(|verb| {
-        let line = submit::example(&verb.name).expect("an example");
+    offered_transaction_types().map(|transaction_type| {
+        let line = submit::example(&transaction_type.name).expect("an example");
         let whole: Value = serde_json::from_str(&line).expect("JSON");
-        (Call { verb, fields: whole[&verb.name].clone() }, json::read(&line).expect("a transaction"))
+        (
+            Call { transaction_type, fields: whole[&transaction_type.name].clone() },
+            json::read(&line).expect("a transaction"),
+        )
     })
 }
 
 #[test]
-fn the_example_of_every_verb_makes_the_same_transaction_as_flags() {
-    assert_eq!(VERBS.len(), submit::example("all").expect("the examples").lines().count());
+fn the_example_of_every_transaction_type_makes_the_same_transaction_as_flags() {
+    assert_eq!(TRANSACTION_TYPES.len(), submit::example("all").expect("the examples").lines().count());
     for (call, example) in examples() {
         let caller = Caller::from_proto(example.caller.clone()).expect("a caller");
         let words = [call.to_arguments(), vec!["--caller".into(), caller::format(&caller)]].concat();
@@ -59,9 +62,9 @@ fn the_caller_of_every_example_follows_from_its_own_certificate() {
             Caller::Person(_) => Name::Platform,
             other => caller::format(other).replace(':', "/").parse().expect("a name"),
         };
-        let verb = call.verb;
+        let transaction_type = call.transaction_type;
         match Request::new(call, RequestId::fresh(), None, &Roles::of_names([&name])) {
-            Ok(request) => assert_eq!(request.caller, caller, "{}", verb.name),
+            Ok(request) => assert_eq!(request.caller, caller, "{}", transaction_type.name),
             // The app's certificate names no person.
             Err(error) => {
                 assert!(name == Name::Platform && error.next.contains("--caller person:"), "{error}")
@@ -187,7 +190,12 @@ fn a_wrong_field_is_named_by_its_flag() {
 #[test]
 fn the_fields_that_take_yuan_are_those_that_nodes_read_as_amounts() {
     for (call, _) in examples() {
-        for field in call.verb.fields.iter().filter(|field| matches!(field.form, Form::Text | Form::Amount)) {
+        for field in call
+            .transaction_type
+            .fields
+            .iter()
+            .filter(|field| matches!(field.form, Form::Text | Form::Amount))
+        {
             let mut call = call.clone();
             let value = if field.is_list { json!(["?"]) } else { json!("?") };
             *field.path.iter().fold(&mut call.fields, |message, name| &mut message[name]) = value;
@@ -200,7 +208,7 @@ fn the_fields_that_take_yuan_are_those_that_nodes_read_as_amounts() {
 }
 
 #[test]
-fn every_verb_and_every_flag_has_help_in_both_languages() {
+fn every_transaction_type_and_every_flag_has_help_in_both_languages() {
     let send = || {
         let mut program = crate::cli::command();
         program.build();
@@ -210,16 +218,27 @@ fn every_verb_and_every_flag_has_help_in_both_languages() {
     let chinese = program::i18n::in_chinese(send);
     let text = |text: Option<&clap::builder::StyledStr>| text.expect("a text").to_string();
     let is_chinese = |text: &str| text.starts_with(|letter| letter >= '\u{3000}') && !text.contains('_');
-    for verb in offered_verbs() {
+    for transaction_type in offered_transaction_types() {
         let [english, chinese] =
-            [&english, &chinese].map(|send| send.find_subcommand(&verb.command).expect("a verb"));
-        assert!(!verb.summary.is_empty() && !verb.description.is_empty(), "{} has no comment", verb.name);
-        assert!(is_chinese(&text(chinese.get_about())), "{} has no Chinese name", verb.name);
-        assert!(text(english.get_after_help()).contains(&format!("gongji send {}", verb.command)));
-        for field in &verb.fields {
+            [&english, &chinese].map(|send| send.find_subcommand(&transaction_type.command).expect("a verb"));
+        assert!(
+            !transaction_type.summary.is_empty() && !transaction_type.description.is_empty(),
+            "{} has no comment",
+            transaction_type.name
+        );
+        assert!(is_chinese(&text(chinese.get_about())), "{} has no Chinese name", transaction_type.name);
+        assert!(
+            text(english.get_after_help()).contains(&format!("gongji send {}", transaction_type.command))
+        );
+        for field in &transaction_type.fields {
             let flag = chinese.get_arguments().find(|flag| flag.get_long() == Some(field.flag.as_str()));
             let help = text(flag.expect("a flag").get_help());
-            assert!(!field.comment.is_empty() && is_chinese(&help), "{} --{}: {help}", verb.name, field.flag);
+            assert!(
+                !field.comment.is_empty() && is_chinese(&help),
+                "{} --{}: {help}",
+                transaction_type.name,
+                field.flag
+            );
         }
     }
 }

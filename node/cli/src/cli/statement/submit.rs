@@ -29,7 +29,7 @@ use totals::Sums;
 const PAGE_ROWS: u32 = 1_000;
 
 /// The number of lines that are checked at once.
-const MAX_CONCURRENT_FORECASTS: usize = 16;
+const MAX_CONCURRENT_DRY_RUNS: usize = 16;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
@@ -191,7 +191,7 @@ async fn check(client: &Client, marked: &MarkedLines) -> Result<(Vec<MarkState>,
             state_after(forecast, MarkState::Pending)
         }
     });
-    Ok((stream::iter(states).buffered(MAX_CONCURRENT_FORECASTS).try_collect().await?, sums))
+    Ok((stream::iter(states).buffered(MAX_CONCURRENT_DRY_RUNS).try_collect().await?, sums))
 }
 
 /// Compares a marked line with the ledger's.
@@ -263,7 +263,7 @@ fn discriminator(line: &MarkedLine, recalls: u32) -> String {
 /// The state of a line after an answer of the ledger. `done` is the state after success.
 fn state_after(answer: Result<Outcome, Error>, done: MarkState) -> Result<MarkState, CliError> {
     Ok(match answer {
-        Ok(Outcome::Done(receipt)) if receipt.repeated => MarkState::DoneBefore,
+        Ok(Outcome::Done(success)) if success.repeated => MarkState::DoneBefore,
         Ok(Outcome::Done(_)) => done,
         Ok(Outcome::Refused(refused)) if refused.reason == Reason::LineConfirmed => MarkState::DoneBefore,
         Ok(Outcome::Refused(refused)) => {

@@ -11,7 +11,7 @@ use std::borrow::Cow;
 const EXAMPLES: &str = include_str!("examples.jsonl");
 
 /// The verb of an example, which comes after its caller.
-fn verb(line: &str) -> &str {
+fn transaction_type(line: &str) -> &str {
     line.split("},\"").nth(1).and_then(|rest| rest.split('"').next()).unwrap_or_default()
 }
 
@@ -20,7 +20,7 @@ pub fn example(wanted: &str) -> Result<Cow<'static, str>, CliError> {
     if wanted == "all" {
         return Ok(EXAMPLES.trim_end().into());
     }
-    if let Some(line) = EXAMPLES.lines().find(|line| verb(line) == wanted) {
+    if let Some(line) = EXAMPLES.lines().find(|line| transaction_type(line) == wanted) {
         return Ok(line.into());
     }
     if let Some(line) = generated_example(wanted) {
@@ -28,7 +28,7 @@ pub fn example(wanted: &str) -> Result<Cow<'static, str>, CliError> {
     }
 
     let mut error = CliError::usage(tr!("there is no transaction type {wanted:?}", wanted));
-    if let Some(suggestion) = nearest(wanted, EXAMPLES.lines().map(verb)) {
+    if let Some(suggestion) = nearest(wanted, EXAMPLES.lines().map(transaction_type)) {
         error = error.because(tr!("did you mean {right}?", suggestion));
     }
     Err(error.next("gongji submit --example all"))
@@ -66,15 +66,18 @@ mod tests {
     use proto::v1;
 
     #[test]
-    fn every_verb_of_clients_has_an_example() {
+    fn every_transaction_type_of_clients_has_an_example() {
         let transaction =
             node::wire::json::POOL.get_message_by_name("gongji.v1.Transaction").expect("the message");
         let calls = transaction.oneofs().find(|oneof| oneof.name() == "call").expect("the calls");
-        let mut verbs: Vec<String> = calls.fields().map(|call| call.name().to_owned()).collect();
+        let mut transaction_types: Vec<String> = calls.fields().map(|call| call.name().to_owned()).collect();
         // These are for the cluster itself.
-        verbs.retain(|verb| !["genesis", "tick", "set_restrictions"].contains(&verb.as_str()));
-        for verb in verbs {
-            let line = example(&verb).unwrap_or_else(|error| panic!("submit/examples.jsonl: {error}"));
+        transaction_types.retain(|transaction_type| {
+            !["genesis", "tick", "set_restrictions"].contains(&transaction_type.as_str())
+        });
+        for transaction_type in transaction_types {
+            let line =
+                example(&transaction_type).unwrap_or_else(|error| panic!("submit/examples.jsonl: {error}"));
             let read = crate::json::read::<v1::Transaction>(&line);
             assert!(read.is_ok() && !line.contains(":null"), "{line}: {read:?}");
         }

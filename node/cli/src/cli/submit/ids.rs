@@ -306,7 +306,7 @@ mod tests {
     use super::super::keys::LineKeys;
     use super::super::refusal;
     use super::*;
-    use client::Receipt;
+    use client::Success;
     use proto::v1::Transaction;
     use proto::v1::transaction::Call;
 
@@ -381,7 +381,7 @@ mod tests {
         let mut keys = LineKeys::default();
         let [paid, never_came, refused] = ["1.00", "2.00", "3.00"].map(|amount| keys.next(&credit(amount)));
         let done = |request_id, events| {
-            Outcome::Done(Receipt { request_id, index: 9, place: 1, repeated: false, events })
+            Outcome::Done(Success { request_id, index: 9, place: 1, repeated: false, events })
         };
         let reversal = |original: RequestId| {
             let reversed = proto::v1::Reversed { original: original.to_string(), ..Default::default() };

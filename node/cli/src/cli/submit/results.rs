@@ -17,7 +17,7 @@ const NOT_YOURS: &str = "is not yours";
 #[derive(Debug, Default)]
 pub struct OutcomeCounts {
     /// True if the outcomes are forecasts, so that nothing is done.
-    is_forecast: bool,
+    is_dry_run: bool,
     done: usize,
     reversed: usize,
     refused: usize,
@@ -48,8 +48,8 @@ pub fn refusal(request_id: RequestId, reason: Reason, index: u64, place: u32) ->
 }
 
 impl OutcomeCounts {
-    pub fn new(is_forecast: bool) -> OutcomeCounts {
-        OutcomeCounts { is_forecast, ..OutcomeCounts::default() }
+    pub fn new(is_dry_run: bool) -> OutcomeCounts {
+        OutcomeCounts { is_dry_run, ..OutcomeCounts::default() }
     }
 
     pub fn total(&self) -> usize {
@@ -71,9 +71,9 @@ impl OutcomeCounts {
     ) -> Map<String, Value> {
         match &result {
             Ok(Outcome::Reversed { .. }) => self.reversed += 1,
-            Ok(Outcome::Done(receipt)) => {
+            Ok(Outcome::Done(success)) => {
                 self.done += 1;
-                self.repeated += usize::from(receipt.repeated);
+                self.repeated += usize::from(success.repeated);
             }
             Ok(Outcome::Refused(refused)) => {
                 self.refused += 1;
@@ -97,7 +97,7 @@ impl OutcomeCounts {
     fn explain(&self, number: usize, refusal: Reason) -> String {
         let reason = reason(refusal);
         let hint = hint(refusal);
-        if self.is_forecast {
+        if self.is_dry_run {
             tr!("line {number}: would be refused: {reason}. {hint}", number, reason, hint)
         } else {
             tr!("line {number}: refused: {reason}. {hint}", number, reason, hint)
@@ -140,7 +140,7 @@ impl OutcomeCounts {
 impl std::fmt::Display for OutcomeCounts {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let OutcomeCounts { done, reversed, refused, malformed, forbidden, unknown, not_sent, .. } = self;
-        let tally = if self.is_forecast {
+        let tally = if self.is_dry_run {
             tr!(
                 "dry run, nothing was changed; {done} would be done, {refused} refused, {malformed} malformed, {unknown} unknown",
                 done,
@@ -179,7 +179,7 @@ pub fn result_to_json(request: RequestId, result: &Result<Outcome, Error>) -> Ma
 }
 
 /// Marks a result as that of a forecast, which has no position in the log.
-pub fn mark_as_forecast(result: &mut Map<String, Value>) {
+pub fn mark_as_dry_run(result: &mut Map<String, Value>) {
     result.insert("forecast".into(), json!(true));
     for field in ["index", "place", "repeated"] {
         result.remove(field);
@@ -188,16 +188,16 @@ pub fn mark_as_forecast(result: &mut Map<String, Value>) {
 
 fn outcome_fields(result: &Result<Outcome, Error>) -> Value {
     match result {
-        Ok(Outcome::Reversed { receipt, by }) => json!({
-            "outcome": "OUTCOME_REVERSED", "index": receipt.index.to_string(), "place": receipt.place,
-            "repeated": receipt.repeated, "reversed_by": by,
+        Ok(Outcome::Reversed { success, by }) => json!({
+            "outcome": "OUTCOME_REVERSED", "index": success.index.to_string(), "place": success.place,
+            "repeated": success.repeated, "reversed_by": by,
         }),
         // As in gRPC, an application for quota is done, and has its event. Only HTTP calls that OUTCOME_PENDING.
-        Ok(Outcome::Done(receipt)) => {
-            let events: Vec<Value> = receipt.events.iter().map(json::without_defaults).collect();
+        Ok(Outcome::Done(success)) => {
+            let events: Vec<Value> = success.events.iter().map(json::without_defaults).collect();
             json!({
-                "outcome": "OUTCOME_DONE", "index": receipt.index.to_string(), "place": receipt.place,
-                "repeated": receipt.repeated, "events": events,
+                "outcome": "OUTCOME_DONE", "index": success.index.to_string(), "place": success.place,
+                "repeated": success.repeated, "events": events,
             })
         }
         Ok(Outcome::Refused(refused)) => {
@@ -252,11 +252,11 @@ fn result_object(number: usize, request: Option<RequestId>, fields: Value) -> Ma
 fn first_to_json(first: &Outcome) -> Value {
     let place = |index: u64, place: u32| format!("{index}-{place}");
     match first {
-        Outcome::Done(receipt) => {
-            json!({ "outcome": "OUTCOME_DONE", "at": place(receipt.index, receipt.place) })
+        Outcome::Done(success) => {
+            json!({ "outcome": "OUTCOME_DONE", "at": place(success.index, success.place) })
         }
-        Outcome::Reversed { receipt, by } => json!({
-            "outcome": "OUTCOME_REVERSED", "at": place(receipt.index, receipt.place), "reversed_by": by,
+        Outcome::Reversed { success, by } => json!({
+            "outcome": "OUTCOME_REVERSED", "at": place(success.index, success.place), "reversed_by": by,
         }),
         Outcome::Refused(refused) => json!({
             "outcome": "OUTCOME_REFUSED", "at": place(refused.index, refused.place), "reason": refused.text().name,
@@ -268,13 +268,13 @@ fn first_to_json(first: &Outcome) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use client::Receipt;
+    use client::Success;
 
     #[test]
     fn the_fields_of_results_are_published() {
         let request_id = RequestId::fresh();
-        let receipt = Receipt { request_id, index: 7, place: 0, repeated: true, events: Vec::new() };
-        let reversed = Outcome::Reversed { receipt: receipt.clone(), by: "9-0".into() };
+        let success = Success { request_id, index: 7, place: 0, repeated: true, events: Vec::new() };
+        let reversed = Outcome::Reversed { success: success.clone(), by: "9-0".into() };
         let refused = |first| {
             let first = Some(Box::new(first));
             let hint = Some(Box::default());
@@ -285,7 +285,7 @@ mod tests {
             Ok(refused(refused(reversed.clone()))),
             Ok(refused(reversed.clone())),
             Ok(reversed),
-            Ok(Outcome::Done(receipt)),
+            Ok(Outcome::Done(success)),
             Ok(Outcome::Unknown(request_id)),
             Err(Error::Malformed { field: "amount".into(), problem: "is missing".into() }),
             Err(Error::NotSent { cause: "no network".into() }),

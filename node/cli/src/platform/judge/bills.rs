@@ -27,11 +27,11 @@ pub fn unpromised_aid(evidence: &Evidence) -> Option<String> {
         _ => aid == 0 || evidence.revisions().any(|sent| sent.bill() == number && sent.told() >= Some(aid)),
     };
     let bill = evidence.bills.iter().find(|bill| !is_promised(&bill.number, bill.aid))?;
-    let is_forecast =
+    let is_dry_run =
         evidence.calls().any(|entry| entry.is(Method::Forecast) && entry.told() == Some(bill.aid));
     let advice = match evidence.case {
         Case::LostReversal => evidence.case.advice(),
-        _ if is_forecast => tr!(
+        _ if is_dry_run => tr!(
             "The forecast promises nothing. Take the aid of bill_revised in the answer to the revision, or else cash."
         ),
         _ => Case::Pay.advice(),

@@ -10,7 +10,7 @@ mod restores;
 mod rows;
 
 use super::cases::Case;
-use super::export::Bill;
+use super::export::ExportedBill;
 use super::keys::Keys;
 use super::notes::{Entry, Fate, Notes};
 use super::test_ledger::Place;
@@ -44,7 +44,7 @@ const TESTS: &[Test] = &[
     nodes::impatient_timer,
     requests::not_asked,
     requests::needless_call,
-    requests::trusted_local_forecast,
+    requests::trusted_local_dry_run,
     requests::trusted_stale_check,
     requests::cached_denial,
     rows::ignored_higher_revision,
@@ -107,7 +107,7 @@ pub struct Evidence<'a> {
     pub notes: &'a Notes,
     pub keys: &'a Keys,
     pub place: &'a Place,
-    pub bills: &'a [&'a Bill],
+    pub bills: &'a [&'a ExportedBill],
     /// The ledger's aid on each bill that was sent or exported, in fen.
     pub ledger: &'a BTreeMap<String, i128>,
 }

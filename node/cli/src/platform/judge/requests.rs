@@ -232,7 +232,7 @@ pub fn needless_call(evidence: &Evidence) -> Option<String> {
     }
 }
 
-pub fn trusted_local_forecast(evidence: &Evidence) -> Option<String> {
+pub fn trusted_local_dry_run(evidence: &Evidence) -> Option<String> {
     (evidence.calls().next_back()?.fate == Fate::Behind).then(|| {
         tr!("A node that was behind has denied the aid. If a local forecast gives no aid, repeat it as a linearizable one.")
     })

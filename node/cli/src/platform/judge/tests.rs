@@ -82,7 +82,7 @@ impl Play {
 
     /// Judges the bill S1, by its share and its aid in the export and its aid in the ledger.
     fn verdict(&self, case: Case, (share, aid): (i128, i128), paid: i128) -> String {
-        let bill = Bill { case, number: "S1".into(), share, aid, is_unsent: false };
+        let bill = ExportedBill { case, number: "S1".into(), share, aid, is_unsent: false };
         let place = Place::of(HOSPITAL).expect("a hospital");
         let ledger = BTreeMap::from([("S1".to_owned(), paid)]);
         Evidence { case, notes: &self.notes, keys: &KEYS, place: &place, bills: &[&bill], ledger: &ledger }

@@ -6,8 +6,8 @@ use client::{Caller, DisputeReason};
 use serde_json::{Value, json};
 
 /// A verb about the line in which Suzhou owes Zhengzhou 600.00.
-fn about_line(ledger: &Ledger, verb: &str, amount: &str) -> Value {
-    json!({verb: {"month": ledger.month, "payer": SUZHOU, "payee": ZHENGZHOU, "amount": amount}})
+fn about_line(ledger: &Ledger, transaction_type: &str, amount: &str) -> Value {
+    json!({transaction_type: {"month": ledger.month, "payer": SUZHOU, "payee": ZHENGZHOU, "amount": amount}})
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -62,13 +62,13 @@ async fn the_nation_closes_a_month_and_a_province_confirms_and_pays_once() {
     let done = chief.finish("approve", &item).await.in_state("done");
     assert_eq!(done["steps"][1]["result"]["events"][0]["recall_asked"]["amount"], "100.00", "{done}");
     assert_eq!(cluster.client.clearing(month).all().await.expect("lines")[0].paid, "150.00");
-    let verbs =
+    let transaction_types =
         ["recall_clearing chief", "pay_clearing chief", "pay_clearing chief", "confirm_clearing chief"];
-    assert_eq!(ledger.decisions("staff/32/finance").await, verbs);
+    assert_eq!(ledger.decisions("staff/32/finance").await, transaction_types);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn each_step_of_a_long_item_gets_its_own_forecast() {
+async fn each_step_of_a_long_item_gets_its_own_dry_run() {
     let ledger = Ledger::new().await;
     let cluster = &ledger.secured.cluster;
     cluster.done(cluster.national().close_period(&ledger.month)).await;

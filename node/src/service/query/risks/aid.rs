@@ -1,7 +1,7 @@
 //! The aid of one payment, as far as the reader may see it.
 
 use crate::service::authorization::Viewer;
-use crate::service::redaction::{Bill, Disclosure};
+use crate::service::redaction::{BillParties, Disclosure};
 use ::ledger::state::{Payee, PaymentNo, RelationNo, State, Use};
 use proto::v1 as pb;
 
@@ -14,7 +14,7 @@ pub fn parts(state: &State, viewer: &Viewer, payment: PaymentNo) -> Vec<pb::AidP
     if !is_pharmacy && matches!(med_type.class(), 21..=29 | 52) || !viewer.may_see(state, payment) {
         return Vec::new();
     }
-    let disclosure = Bill::of_payment(state, payment).disclosure(state, viewer);
+    let disclosure = BillParties::of_payment(state, payment).disclosure(state, viewer);
     let is_shown = |relation| match &disclosure {
         Disclosure::Whole => true,
         // A row would tell the donor's office that the patient was not admitted.

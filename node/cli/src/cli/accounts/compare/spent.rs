@@ -69,10 +69,10 @@ impl SpentRows {
                 rows.add_ledger(&account.person, fen(&account.spent)?)?;
             }
         }
-        let is_outside = accounts.is_outside();
+        let is_externally_held = accounts.is_outside();
         later::for_each_event(client, index, accounts.index(), |event| {
             for posting in event.postings.iter().filter(|posting| scope.contains(&posting.area)) {
-                if posting.outside != is_outside {
+                if posting.outside != is_externally_held {
                     return Err(changeover_error(index));
                 }
                 rows.add_ledger(&posting.person, -spent_by(event, posting)?)?;
@@ -148,8 +148,8 @@ fn print_difference(person: Uuid, line: Option<u64>, spent: Spent, output: Outpu
 }
 
 /// Refuses the export of a whole book that lacks the column. An area cannot compare it.
-pub fn require_column(rows: &Rows, scope: &Scope, is_outside: bool) -> Result<(), CliError> {
-    if is_outside && scope.is_province() && !rows.has(COLUMN) {
+pub fn require_column(rows: &Rows, scope: &Scope, is_externally_held: bool) -> Result<(), CliError> {
+    if is_externally_held && scope.is_province() && !rows.has(COLUMN) {
         let what = tr!("the file has no column spent, so a payment that was booked twice would go unnoticed");
         return Err(CliError::usage(what).next(tr!("export what each account has spent for the ledger, too")));
     }

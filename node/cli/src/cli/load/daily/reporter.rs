@@ -5,7 +5,7 @@ use crate::connect::{Nodes, RESPONSE_TIMEOUT, connect};
 use crate::person_key::{self, KeyArgs};
 use client::trust::Purpose;
 use client::v1::{ExportTable, Loss, ProgramReport, ReportExport, ReportRepeated, Restore};
-use client::{Client, Outcome, Read, Verb};
+use client::{Client, Outcome, Read, TransactionType};
 use ledger::level;
 use ledger::query::catch_up::MAX_WAIT_FOR_BILLS;
 use load::Scope;
@@ -89,7 +89,7 @@ impl Reporter {
         self.send(ReportExport { written_at, digest: None, table: table.into(), failed }).await
     }
 
-    async fn send(&self, report: impl Verb) -> Result<(), CliError> {
+    async fn send(&self, report: impl TransactionType) -> Result<(), CliError> {
         if !self.is_heard {
             return Ok(());
         }

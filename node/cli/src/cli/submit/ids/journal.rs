@@ -4,7 +4,7 @@ use super::super::refusal;
 use super::{CallerRequest, RequestIds};
 use crate::cli_error::{CliError, Exit};
 use crate::remote::events::JOURNAL_IDLE_TIMEOUT;
-use client::{Caller, Client, Decision, Outcome, Reason, Receipt, Refused};
+use client::{Caller, Client, Decision, Outcome, Reason, Refused, Success};
 use std::fmt::Display;
 use tokio::time::timeout;
 
@@ -47,14 +47,14 @@ impl RequestIds {
     pub(super) fn record_outcome(&mut self, caller: Option<&Caller>, outcome: Outcome) {
         let key = |request_id| CallerRequest { request_id, caller: caller.cloned() };
         match outcome {
-            Outcome::Done(receipt) | Outcome::Reversed { receipt, .. } => {
-                let reversed = receipt.reversed().and_then(|reversed| reversed.original.parse().ok());
+            Outcome::Done(success) | Outcome::Reversed { success, .. } => {
+                let reversed = success.reversed().and_then(|reversed| reversed.original.parse().ok());
                 if let Some(original) = reversed.filter(|request| self.is_from_earlier_run(*request)) {
-                    self.record_reversal(key(original), &receipt);
+                    self.record_reversal(key(original), &success);
                 }
-                if self.is_from_earlier_run(receipt.request_id) {
-                    let done = Outcome::Done(Receipt { repeated: true, ..receipt.clone() });
-                    self.outcomes.entry(key(receipt.request_id)).or_insert(done);
+                if self.is_from_earlier_run(success.request_id) {
+                    let done = Outcome::Done(Success { repeated: true, ..success.clone() });
+                    self.outcomes.entry(key(success.request_id)).or_insert(done);
                 }
             }
             // If the id was reused for another transaction, the refusal says nothing about the first one.
@@ -70,10 +70,10 @@ impl RequestIds {
     }
 
     /// Records that a caller has reversed a request, before or after it was decided.
-    fn record_reversal(&mut self, original: CallerRequest, reversal: &Receipt) {
+    fn record_reversal(&mut self, original: CallerRequest, reversal: &Success) {
         let by = format!("{}-{}", reversal.index, reversal.place);
         let outcome = match self.outcomes.remove(&original) {
-            Some(Outcome::Done(receipt)) => Outcome::Reversed { receipt, by },
+            Some(Outcome::Done(success)) => Outcome::Reversed { success, by },
             Some(Outcome::Refused(refused)) => Outcome::Refused(Refused { reversed_by: Some(by), ..refused }),
             Some(outcome) => outcome,
             None => {

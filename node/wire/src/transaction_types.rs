@@ -11,11 +11,11 @@ const INTERNAL_MARK: &str = "Sent by the cluster itself";
 const DEPRECATED_MARK: &str = "Deprecated:";
 
 /// The verbs that clients may send, sorted by name.
-pub static VERBS: LazyLock<Vec<Verb>> = LazyLock::new(read_verbs);
+pub static TRANSACTION_TYPES: LazyLock<Vec<TransactionType>> = LazyLock::new(read_transaction_types);
 
 /// A verb of the API.
 #[derive(Debug)]
-pub struct Verb {
+pub struct TransactionType {
     /// Its name in the API: `set_quota`.
     pub name: String,
     /// Its name as a command: `set-quota`.
@@ -78,13 +78,14 @@ pub struct Choice {
 /// The comments of a file, each on one line, by the paths of their elements.
 type Comments = HashMap<Vec<i32>, String>;
 
-fn read_verbs() -> Vec<Verb> {
+fn read_transaction_types() -> Vec<TransactionType> {
     let transaction = POOL.get_message_by_name("gongji.v1.Transaction").expect("the API has transactions");
     let comments = comments_beside(&transaction);
     let calls = transaction.oneofs().find(|oneof| oneof.name() == "call").expect("a transaction has a call");
-    let mut verbs: Vec<Verb> = calls.fields().filter_map(|call| read_verb(&call, &comments)).collect();
-    verbs.sort_by(|left, right| left.command.cmp(&right.command));
-    verbs
+    let mut transaction_types: Vec<TransactionType> =
+        calls.fields().filter_map(|call| read_transaction_type(&call, &comments)).collect();
+    transaction_types.sort_by(|left, right| left.command.cmp(&right.command));
+    transaction_types
 }
 
 /// The comments of the file that has this message.
@@ -98,14 +99,14 @@ fn comments_beside(message: &MessageDescriptor) -> Comments {
     comments.collect()
 }
 
-fn read_verb(call: &FieldDescriptor, comments: &Comments) -> Option<Verb> {
+fn read_transaction_type(call: &FieldDescriptor, comments: &Comments) -> Option<TransactionType> {
     let message = call.kind().as_message()?.clone();
     let summary = comments.get(call.path()).cloned().unwrap_or_default();
     let description = comments.get(message.path()).cloned().unwrap_or_default();
     if description.contains(INTERNAL_MARK) {
         return None;
     }
-    Some(Verb {
+    Some(TransactionType {
         name: call.name().to_owned(),
         command: call.name().replace('_', "-"),
         is_deprecated: summary.contains(DEPRECATED_MARK),

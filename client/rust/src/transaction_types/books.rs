@@ -37,7 +37,7 @@ impl Client {
         self.debit_available(person, reason, reference).with(|debit| debit.amount = Some(amount.to_string()))
     }
 
-    /// Takes all that is available out of a personal account. [`Receipt::debited`](crate::Receipt::debited)
+    /// Takes all that is available out of a personal account. [`Success::debited`](crate::Success::debited)
     /// has the amount.
     pub fn debit_available(
         &self,
@@ -123,7 +123,7 @@ impl Client {
 impl Call<pb::BookCredit> {
     /// The month for which the money is credited: "2026-10".
     pub fn period(mut self, period: impl Into<String>) -> Call<pb::BookCredit> {
-        self.verb.period = Some(period.into());
+        self.payload.period = Some(period.into());
         self
     }
 }
@@ -131,7 +131,7 @@ impl Call<pb::BookCredit> {
 impl Call<pb::SetAccountKeeping> {
     /// The time for which an application waits, in whole seconds up to a day. The default is ten minutes.
     pub fn applications_lapse_after(mut self, time: Duration) -> Call<pb::SetAccountKeeping> {
-        self.verb.application_seconds = Some(time.as_secs().try_into().unwrap_or(u32::MAX));
+        self.payload.application_seconds = Some(time.as_secs().try_into().unwrap_or(u32::MAX));
         self
     }
 }
@@ -139,19 +139,19 @@ impl Call<pb::SetAccountKeeping> {
 impl Call<pb::FundQuota> {
     /// The quota expires at this time.
     pub fn expires_at(mut self, moment: SystemTime) -> Call<pb::FundQuota> {
-        self.verb.expiry = Some(fund_quota::Expiry::ExpiresAt(moment.into()));
+        self.payload.expiry = Some(fund_quota::Expiry::ExpiresAt(moment.into()));
         self
     }
 
     /// The quota never expires.
     pub fn never_expires(mut self) -> Call<pb::FundQuota> {
-        self.verb.expiry = Some(fund_quota::Expiry::Never(pb::Never {}));
+        self.payload.expiry = Some(fund_quota::Expiry::Never(pb::Never {}));
         self
     }
 
     /// This is quota of the first wallet, as in [`Client::import_quota`].
     pub fn imported(mut self) -> Call<pb::FundQuota> {
-        self.verb.imported = true;
+        self.payload.imported = true;
         self
     }
 }
@@ -159,7 +159,7 @@ impl Call<pb::FundQuota> {
 impl Call<pb::ImportRelation> {
     /// Takes over direct aid (家庭共济). The limits are those of [`Client::set_direct_limits`].
     pub fn direct(mut self, payment_max: Option<Yuan>, month_max: Option<Yuan>) -> Call<pb::ImportRelation> {
-        self.verb.direct = Some(direct_limits(payment_max, month_max));
+        self.payload.direct = Some(direct_limits(payment_max, month_max));
         self
     }
 }

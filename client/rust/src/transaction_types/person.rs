@@ -78,7 +78,7 @@ impl Client {
     ///
     /// **Done does not mean that the beneficiary can pay.** The policy may require an offer that the
     /// beneficiary accepts. If the donor's province keeps its accounts in its own book, this makes an
-    /// application, which the province may decline. [`Receipt::raise`](crate::Receipt::raise) says which it
+    /// application, which the province may decline. [`Success::raise`](crate::Success::raise) says which it
     /// is.
     ///
     /// The expiry of the quota does not change, unless you use [`Call::expires_at`] or
@@ -153,7 +153,7 @@ impl Call<pb::ProposeRelation> {
     /// Proposes direct aid (家庭共济) instead of a quota: the beneficiary draws on the donor's account.
     /// The limits are those of [`Client::set_direct_limits`].
     pub fn direct(mut self, payment_max: Option<Yuan>, month_max: Option<Yuan>) -> Call<pb::ProposeRelation> {
-        self.verb.direct = Some(direct_limits(payment_max, month_max));
+        self.payload.direct = Some(direct_limits(payment_max, month_max));
         self
     }
 }
@@ -166,7 +166,7 @@ impl Call<pb::EnrolAndPropose> {
         insurance: Insurance,
         area: impl Into<String>,
     ) -> Call<pb::EnrolAndPropose> {
-        self.verb.donor_enrolment = Some(pb::Enrolment { insurance: insurance as i32, area: area.into() });
+        self.payload.donor_enrolment = Some(pb::Enrolment { insurance: insurance as i32, area: area.into() });
         self
     }
 
@@ -176,7 +176,7 @@ impl Call<pb::EnrolAndPropose> {
         insurance: Insurance,
         area: impl Into<String>,
     ) -> Call<pb::EnrolAndPropose> {
-        self.verb.beneficiary_enrolment =
+        self.payload.beneficiary_enrolment =
             Some(pb::Enrolment { insurance: insurance as i32, area: area.into() });
         self
     }
@@ -185,13 +185,13 @@ impl Call<pb::EnrolAndPropose> {
 impl Call<pb::SetQuota> {
     /// The quota expires at this time.
     pub fn expires_at(mut self, moment: SystemTime) -> Call<pb::SetQuota> {
-        self.verb.expiry = Some(set_quota::Expiry::ExpiresAt(Timestamp::from(moment)));
+        self.payload.expiry = Some(set_quota::Expiry::ExpiresAt(Timestamp::from(moment)));
         self
     }
 
     /// The quota never expires.
     pub fn never_expires(mut self) -> Call<pb::SetQuota> {
-        self.verb.expiry = Some(set_quota::Expiry::Never(pb::Never {}));
+        self.payload.expiry = Some(set_quota::Expiry::Never(pb::Never {}));
         self
     }
 }

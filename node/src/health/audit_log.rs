@@ -1,4 +1,4 @@
-//! The audit trail of a node: everything that operators did with it, and the results. It also records which reader
+//! The audit log of a node: everything that operators did with it, and the results. It also records which reader
 //! has accessed whose records.
 //!
 //! The data directory has a file for each day, `trail/2026-12-21.jsonl`, with one JSON object per
@@ -38,7 +38,7 @@ const FIRST_SIGNATURE: &str = "sign the trail";
 
 /// The administration log of a node.
 #[derive(Debug)]
-pub struct AdminLog {
+pub struct AuditLog {
     data_dir: PathBuf,
     folder: PathBuf,
     end: Mutex<ChainEnd>,
@@ -77,17 +77,17 @@ struct LastLine {
     hash: TreeHash,
 }
 
-impl AdminLog {
+impl AuditLog {
     /// Opens the log in a data directory, and continues it. If it cannot be read, the node runs
     /// without it and logs an error.
-    pub fn open(data_dir: &Path) -> AdminLog {
+    pub fn open(data_dir: &Path) -> AuditLog {
         let folder = data_dir.join(FOLDER);
         let hash =
             fs::create_dir_all(&folder).and_then(|()| recover_last_hash(&folder)).unwrap_or_else(|error| {
                 tracing::error!(%error, folder = %folder.display(), "the admin log cannot be read");
                 None
             });
-        AdminLog {
+        AuditLog {
             data_dir: data_dir.to_owned(),
             folder,
             end: Mutex::new(ChainEnd { hash, current: None }),
@@ -104,7 +104,7 @@ impl AdminLog {
     }
 
     /// Notes that a reader is shown records, such as those of `person UUID`. It touches no file, so the ledger may be
-    /// locked meanwhile. [`AdminLog::write_accesses`] must follow.
+    /// locked meanwhile. [`AuditLog::write_accesses`] must follow.
     pub fn note_access(&self, who: &str, kind: LookKind, subject: &str) {
         let mut looks = self.looks.lock();
         if let Some(what) = looks.count(clock::now().0 / looks::PERIOD_MS, who, kind, subject) {
@@ -311,7 +311,7 @@ mod tests {
 
     /// One run of a node, which ends with a signature. Returns what it has found of the earlier one.
     fn run_and_sign(dir: &Path) -> String {
-        let log = AdminLog::open(dir);
+        let log = AuditLog::open(dir);
         log.record("node/32000001", "start", "");
         assert!(log.sign_end(ORIGIN, NODE).expect("it signs"));
         let (lines, _) = read(dir).expect("it is read");
@@ -324,10 +324,10 @@ mod tests {
     }
 
     #[test]
-    fn a_restart_does_not_vouch_for_a_trail_that_was_cut_off() {
+    fn a_restart_does_not_vouch_for_an_audit_log_that_was_cut_off() {
         let dir = tempfile::tempdir().expect("a folder");
         let dir = dir.path();
-        assert!(!AdminLog::open(dir).sign_end(ORIGIN, NODE).expect("no fault"), "there is no key yet");
+        assert!(!AuditLog::open(dir).sign_end(ORIGIN, NODE).expect("no fault"), "there is no key yet");
         fs::write(dir.join(SECRET_FILE), [7; 32]).expect("written");
         assert_eq!(run_and_sign(dir), "it had no signed end");
         assert_eq!(run_and_sign(dir), "it has the end that was signed before");
@@ -350,7 +350,7 @@ mod tests {
         let dir = tempfile::tempdir().expect("a folder");
         // Each restart of the node continues the log.
         for run in 0..3 {
-            let log = AdminLog::open(dir.path());
+            let log = AuditLog::open(dir.path());
             for what in ["start", "remove node/41000001", "stop"] {
                 log.record("operator/32/zhang.wei", what, &format!("life {run}"));
             }
@@ -375,7 +375,7 @@ mod tests {
         assert_eq!(rewritten(&lines), None);
         // A line that was cut off by a power failure does not break the chain.
         fs::write(&day, lines.join("\n") + "\n{\"at\":").expect("written");
-        AdminLog::open(dir.path()).record("node/1", "start", "");
+        AuditLog::open(dir.path()).record("node/1", "start", "");
         let (lines, broken) = read(dir.path()).expect("it is read");
         assert_eq!((lines.len(), broken), (10, None));
     }

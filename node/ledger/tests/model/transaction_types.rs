@@ -1,6 +1,6 @@
 //! Each verb, with the function that decides it. `rights` says who may send it.
 
-use super::rights::{is_agency, is_counter_verb, kind_may_send};
+use super::rights::{is_agency, is_sent_at_counter, kind_may_send};
 use super::{Model, RuleResult, level};
 use ledger::rules::*;
 use ledger::stamp::Month;
@@ -33,7 +33,7 @@ impl Model {
             || self.rule_level >= level::ONLY_KEEPERS_GIVE && stops
             || self.rule_level >= level::PREMIUMS_FOR_RELATIVES && pays_premium
             || self.rule_level >= level::AGENCY_COUNTERS
-                && (enrols || is_agency(caller) && is_counter_verb(call))
+                && (enrols || is_agency(caller) && is_sent_at_counter(call))
     }
 
     pub(super) fn decide(&mut self, at: Position, transaction: &Transaction) -> RuleResult {

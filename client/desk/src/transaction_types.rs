@@ -45,8 +45,8 @@ enum Caller {
 
 /// The line that a clearing verb names.
 macro_rules! line_of {
-    ($verb:ident) => {
-        Line { month: $verb.month.clone(), payer: $verb.payer.clone(), payee: $verb.payee.clone() }
+    ($payload:ident) => {
+        Line { month: $payload.month.clone(), payer: $payload.payer.clone(), payee: $payload.payee.clone() }
     };
 }
 
@@ -59,53 +59,60 @@ impl Rule {
         let unused_quota = |id: &String| Record::UnusedQuota(id.clone());
         let ids = |old, new: Option<&String>| [old].into_iter().chain(new).map(person).collect::<Vec<_>>();
         Some(match call {
-            Call::ProposeRelation(verb) => {
-                at_once("propose", [person(&verb.donor), person(&verb.beneficiary)])
+            Call::ProposeRelation(payload) => {
+                at_once("propose", [person(&payload.donor), person(&payload.beneficiary)])
             }
-            Call::EnrolAndPropose(verb) => {
-                at_once("propose", [person(&verb.donor), person(&verb.beneficiary)])
+            Call::EnrolAndPropose(payload) => {
+                at_once("propose", [person(&payload.donor), person(&payload.beneficiary)])
             }
-            Call::AcceptRelation(verb) => at_once("accept_relation", [relation(&verb.relation)]),
-            Call::DeclineRelation(verb) => at_once("decline_relation", [relation(&verb.relation)]),
-            Call::AcceptOffer(verb) => at_once("accept_offer", [Record::Offer(verb.offer.clone())]),
-            Call::ActivateWallet(verb) => at_once("activate_wallet", [person(&verb.person)]),
-            Call::DeactivateWallet(verb) => at_once("deactivate_wallet", [person(&verb.person)]),
-            Call::SetQuota(verb) => at_once("set_quota", [quota(&verb.relation)]),
-            Call::ReleaseRelation(verb) => at_once("release_relation", [unused_quota(&verb.relation)]),
-            Call::PayPremium(verb) => {
-                at_once(&format!("pay_premium {} {}", verb.premium, verb.year), [person(&verb.beneficiary)])
-            }
+            Call::AcceptRelation(payload) => at_once("accept_relation", [relation(&payload.relation)]),
+            Call::DeclineRelation(payload) => at_once("decline_relation", [relation(&payload.relation)]),
+            Call::AcceptOffer(payload) => at_once("accept_offer", [Record::Offer(payload.offer.clone())]),
+            Call::ActivateWallet(payload) => at_once("activate_wallet", [person(&payload.person)]),
+            Call::DeactivateWallet(payload) => at_once("deactivate_wallet", [person(&payload.person)]),
+            Call::SetQuota(payload) => at_once("set_quota", [quota(&payload.relation)]),
+            Call::ReleaseRelation(payload) => at_once("release_relation", [unused_quota(&payload.relation)]),
+            Call::PayPremium(payload) => at_once(
+                &format!("pay_premium {} {}", payload.premium, payload.year),
+                [person(&payload.beneficiary)],
+            ),
 
             // Without an amount, it takes whatever is unused.
-            Call::RecallImport(verb) if verb.amount.is_none() => {
-                four_eyes("recall_import", [unused_quota(&verb.relation)])
+            Call::RecallImport(payload) if payload.amount.is_none() => {
+                four_eyes("recall_import", [unused_quota(&payload.relation)])
             }
-            Call::RecallImport(verb) => four_eyes("recall_import", [quota(&verb.relation)]),
-            Call::RegisterDeath(verb) => four_eyes("register_death", [person(&verb.person)]),
-            Call::DateDeath(verb) => four_eyes("date_death", [person(&verb.person)]),
-            Call::RevokeDeath(verb) => {
-                Rule { caller: Caller::ProvinceOfMaker, ..four_eyes("revoke_death", [person(&verb.person)]) }
-            }
-            Call::ReplaceId(verb) => four_eyes("replace_id", ids(&verb.person, Some(&verb.new_id))),
-            Call::FreeId(verb) => four_eyes("free_id", ids(&verb.id, verb.new_id.as_ref())),
-            Call::UndoJoin(verb) => four_eyes("undo_join", [person(&verb.person)]),
+            Call::RecallImport(payload) => four_eyes("recall_import", [quota(&payload.relation)]),
+            Call::RegisterDeath(payload) => four_eyes("register_death", [person(&payload.person)]),
+            Call::DateDeath(payload) => four_eyes("date_death", [person(&payload.person)]),
+            Call::RevokeDeath(payload) => Rule {
+                caller: Caller::ProvinceOfMaker,
+                ..four_eyes("revoke_death", [person(&payload.person)])
+            },
+            Call::ReplaceId(payload) => four_eyes("replace_id", ids(&payload.person, Some(&payload.new_id))),
+            Call::FreeId(payload) => four_eyes("free_id", ids(&payload.id, payload.new_id.as_ref())),
+            Call::UndoJoin(payload) => four_eyes("undo_join", [person(&payload.person)]),
 
-            Call::Suspend(verb) => suspension("suspend", verb.party.as_ref()),
-            Call::LiftSuspension(verb) => suspension("lift_suspension", verb.party.as_ref()),
-            Call::Recover(verb) => {
-                Rule { roles: AGAINST_ABUSE, ..four_eyes("recover", [Record::Payment(verb.payment.clone())]) }
-            }
-            Call::WithdrawRecovery(verb) => Rule {
+            Call::Suspend(payload) => suspension("suspend", payload.party.as_ref()),
+            Call::LiftSuspension(payload) => suspension("lift_suspension", payload.party.as_ref()),
+            Call::Recover(payload) => Rule {
                 roles: AGAINST_ABUSE,
-                ..four_eyes("withdraw_recovery", [Record::Recovery(verb.recovery.clone())])
+                ..four_eyes("recover", [Record::Payment(payload.payment.clone())])
+            },
+            Call::WithdrawRecovery(payload) => Rule {
+                roles: AGAINST_ABUSE,
+                ..four_eyes("withdraw_recovery", [Record::Recovery(payload.recovery.clone())])
             },
 
-            Call::ConfirmClearing(verb) => clearing("confirm_clearing", line_of!(verb), LineUse::Confirm),
-            Call::DisputeClearing(verb) => clearing("dispute_clearing", line_of!(verb), LineUse::Dispute),
-            Call::PayClearing(verb) => clearing("pay_clearing", line_of!(verb), LineUse::Pay),
-            Call::RecallClearing(verb) => clearing("recall_clearing", line_of!(verb), LineUse::Recall),
-            Call::ConfirmRecall(verb) => clearing("confirm_recall", line_of!(verb), LineUse::Recall),
-            Call::ClosePeriod(verb) => close_period(&verb.month),
+            Call::ConfirmClearing(payload) => {
+                clearing("confirm_clearing", line_of!(payload), LineUse::Confirm)
+            }
+            Call::DisputeClearing(payload) => {
+                clearing("dispute_clearing", line_of!(payload), LineUse::Dispute)
+            }
+            Call::PayClearing(payload) => clearing("pay_clearing", line_of!(payload), LineUse::Pay),
+            Call::RecallClearing(payload) => clearing("recall_clearing", line_of!(payload), LineUse::Recall),
+            Call::ConfirmRecall(payload) => clearing("confirm_recall", line_of!(payload), LineUse::Recall),
+            Call::ClosePeriod(payload) => close_period(&payload.month),
             _ => return general(call),
         })
     }
@@ -163,18 +170,18 @@ fn suspension(action: &str, party: Option<&pb::Party>) -> Rule {
 fn general(call: &Call) -> Option<Rule> {
     let message = pb::Transaction { call: Some(call.clone()), ..Default::default() };
     let json = JsonCodec::of("Transaction").write_short(&message);
-    let (verb, fields) = json.as_object()?.iter().next()?;
-    let setting = Setting::of(verb, fields);
+    let (transaction_type, fields) = json.as_object()?.iter().next()?;
+    let setting = Setting::of(transaction_type, fields);
     let rests_on = [
         setting.clone().map(Record::Setting),
         fields["person"].as_str().map(|id| Record::Person(id.into())),
         fields["relation"].as_str().map(|id| Record::Relation(id.into())),
     ];
-    catalogue::has(verb).then(|| Rule {
+    catalogue::has(transaction_type).then(|| Rule {
         roles: &[Role::Counter, Role::Finance],
         needs_approval: true,
         caller: Caller::Maker,
-        subject: setting.map_or_else(|| format!("{verb} {fields}"), |setting| setting.id()),
+        subject: setting.map_or_else(|| format!("{transaction_type} {fields}"), |setting| setting.id()),
         month: None,
         rests_on: rests_on.into_iter().flatten().collect(),
     })

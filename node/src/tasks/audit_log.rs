@@ -1,6 +1,6 @@
-//! Signs the end of the audit trail from time to time.
+//! Signs the end of the audit log from time to time.
 
-use crate::health::admin_log::AdminLog;
+use crate::health::audit_log::AuditLog;
 use crate::raft::transport::ConnectionPool;
 use client::proof::origin;
 use host::fault::Fault;
@@ -14,7 +14,7 @@ const SIGN_INTERVAL: Duration = Duration::from_secs(60);
 const KEY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Signs new lines for ever.
-pub(crate) async fn run(log: Arc<AdminLog>, pool: Arc<ConnectionPool>) {
+pub(crate) async fn run(log: Arc<AuditLog>, pool: Arc<ConnectionPool>) {
     loop {
         let interval = sign(log.clone(), &pool).await;
         sleep(interval).await;
@@ -22,7 +22,7 @@ pub(crate) async fn run(log: Arc<AdminLog>, pool: Arc<ConnectionPool>) {
 }
 
 /// Signs the last line, and returns the time until the next attempt. A failure does not stop the node.
-pub(crate) async fn sign(log: Arc<AdminLog>, pool: &ConnectionPool) -> Duration {
+pub(crate) async fn sign(log: Arc<AuditLog>, pool: &ConnectionPool) -> Duration {
     let Some(cluster) = pool.cluster() else { return KEY_INTERVAL };
     let node = pool.node();
     let signed = host::blocking(move || log.sign_end(&origin(&wire::cluster_to_proto(cluster)), node));

@@ -19,18 +19,18 @@ use ledger::{Answer, Call, Caller, Outcome, Stamp, Transaction};
 use parking_lot::Mutex;
 use prost::Message;
 use proto::v1 as pb;
-use state::batch::{Seal, SealedTransactions};
+use state::batch::{SenderSignature, SignedTransactions};
 use std::time::{Duration, SystemTime};
 use wire::BadField;
 
 /// The maximum size of a signature with its certificates.
-const MAX_SEAL_BYTES: usize = 16 << 10;
+const MAX_SIGNATURE_BYTES: usize = 16 << 10;
 /// The time after a revocation's entry in which the log may still get messages that were accepted before it.
 const IN_FLIGHT_MS: u64 = 60_000;
 
 /// The hashes of all transactions in a sealed message, in its order. None if the seal covers transactions
 /// that are not there.
-fn message_hashes(seal: &Seal, entry: &[Transaction]) -> Option<Vec<TreeHash>> {
+fn message_hashes(seal: &SenderSignature, entry: &[Transaction]) -> Option<Vec<TreeHash>> {
     let mut own = seal.covered(entry)?.iter();
     let mut malformed = seal.malformed.iter().peekable();
     let count = seal.count as usize + seal.malformed.len();
@@ -42,8 +42,8 @@ fn message_hashes(seal: &Seal, entry: &[Transaction]) -> Option<Vec<TreeHash>> {
 }
 
 /// A seal with all hashes, for clients. None if `is_visible` is false for all of its transactions.
-pub(crate) fn seal_to_proto(
-    seal: &Seal,
+pub(crate) fn signature_to_proto(
+    seal: &SenderSignature,
     entry: &[Transaction],
     is_visible: impl Fn(&Caller) -> bool,
 ) -> Option<pb::Seal> {
@@ -57,19 +57,19 @@ pub(crate) fn seal_to_proto(
 }
 
 /// The verified seal of a client's message.
-pub(crate) struct MessageSeal {
+pub(crate) struct MessageSignature {
     hashes: Vec<TreeHash>,
     seal: Vec<u8>,
 }
 
-impl MessageSeal {
+impl MessageSignature {
     /// Adds the seal to the transactions that the message has brought. `malformed` has the positions of all
     /// others.
-    pub(crate) fn attach_to(self, transactions: Vec<Transaction>, malformed: &[usize]) -> SealedTransactions {
+    pub(crate) fn attach_to(self, transactions: Vec<Transaction>, malformed: &[usize]) -> SignedTransactions {
         let malformed = malformed.iter().map(|position| (*position as u32, self.hashes[*position])).collect();
         let count = transactions.len() as u32;
-        let seals = vec![Seal { first: 0, count, malformed, seal: self.seal }];
-        SealedTransactions { seals, ..transactions.into() }
+        let seals = vec![SenderSignature { first: 0, count, malformed, seal: self.seal }];
+        SignedTransactions { seals, ..transactions.into() }
     }
 }
 
@@ -88,7 +88,7 @@ pub(crate) fn check_canonical_form(
 
 /// Checks seals with the authorities that this node trusts.
 #[derive(Debug)]
-pub(crate) struct SealCheck {
+pub(crate) struct SignatureCheck {
     keyring: Keyring,
     /// The name of the ledger in all certificates.
     ledger: String,
@@ -100,10 +100,10 @@ pub(crate) struct SealCheck {
     recorded: Mutex<Option<RestrictionsRecord>>,
 }
 
-impl SealCheck {
-    pub(crate) fn new(keyring: &Keyring, node: u64, required_from: Option<u64>) -> SealCheck {
+impl SignatureCheck {
+    pub(crate) fn new(keyring: &Keyring, node: u64, required_from: Option<u64>) -> SignatureCheck {
         let ledger = keyring.keys().pair(&Purpose::Node(node)).ledger.clone();
-        SealCheck {
+        SignatureCheck {
             keyring: keyring.clone(),
             ledger,
             required_from,
@@ -139,12 +139,12 @@ impl SealCheck {
         transactions: &[pb::Transaction],
         seal: &pb::Seal,
         time: SystemTime,
-    ) -> Result<MessageSeal, BadField> {
+    ) -> Result<MessageSignature, BadField> {
         let bad = |message: String| BadField::new("seal", message);
         let seal = pb::Seal { hashes: Vec::new().into(), ..seal.clone() };
         let bytes = seal.encode_to_vec();
-        if bytes.len() > MAX_SEAL_BYTES {
-            return Err(bad(format!("is longer than {MAX_SEAL_BYTES} bytes")));
+        if bytes.len() > MAX_SIGNATURE_BYTES {
+            return Err(bad(format!("is longer than {MAX_SIGNATURE_BYTES} bytes")));
         }
         let hashes: Vec<TreeHash> = transactions.iter().map(transaction_hash).collect();
         let signer = self
@@ -162,7 +162,7 @@ impl SealCheck {
         if transactions.iter().any(is_foreign) {
             return Err(bad(format!("is by {}, who may not sign for all these callers", signer.names[0])));
         }
-        Ok(MessageSeal { hashes, seal: bytes })
+        Ok(MessageSignature { hashes, seal: bytes })
     }
 
     /// Checks a log entry with its answers, if its transactions need seals. Fails with the transaction that
@@ -170,7 +170,7 @@ impl SealCheck {
     pub(crate) fn check_decided(
         &self,
         index: u64,
-        (stamp, entry): &(Stamp, SealedTransactions),
+        (stamp, entry): &(Stamp, SignedTransactions),
         answers: &[Answer],
     ) -> Result<(), String> {
         if self.required_from.is_none_or(|from| index < from) {
@@ -194,7 +194,7 @@ impl SealCheck {
     }
 
     /// Checks the transactions that another node has forwarded.
-    pub(crate) fn check_forwarded(&self, time: Stamp, entry: &SealedTransactions) -> Result<(), String> {
+    pub(crate) fn check_forwarded(&self, time: Stamp, entry: &SignedTransactions) -> Result<(), String> {
         self.check_entry(time, entry, self.keyring.keys().authorities())
     }
 
@@ -203,11 +203,11 @@ impl SealCheck {
     fn check_entry(
         &self,
         time: Stamp,
-        entry: &SealedTransactions,
+        entry: &SignedTransactions,
         authorities: &Authorities,
     ) -> Result<(), String> {
         let time = SystemTime::UNIX_EPOCH + Duration::from_millis(time.0);
-        let mut sealed = vec![false; entry.transactions.len()];
+        let mut signed = vec![false; entry.transactions.len()];
         for seal in &entry.seals {
             let Some(hashes) = message_hashes(seal, &entry.transactions) else {
                 return Err("a seal covers transactions that are not there".into());
@@ -229,12 +229,12 @@ impl SealCheck {
                         return Err(format!("{} may not sign transaction {position}", signer.names[0]));
                     }
                 }
-                sealed[position] = true;
+                signed[position] = true;
             }
         }
 
         let callers = entry.transactions.iter().map(|transaction| transaction.caller);
-        match callers.zip(sealed).position(|(caller, sealed)| !sealed && caller != Caller::Node) {
+        match callers.zip(signed).position(|(caller, signed)| !signed && caller != Caller::Node) {
             Some(position) => Err(format!("transaction {position} was not signed by its sender")),
             None => Ok(()),
         }

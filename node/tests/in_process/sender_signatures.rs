@@ -7,7 +7,7 @@ use client::proof::{check_seal, may_sign, transaction_hash};
 use client::trust::{Authorities, Keyring, NodeConnector, Purpose};
 use client::{Caller, Client, Error, InstitutionKind};
 use ledger::codec;
-use node::state::batch::SealedTransactions;
+use node::state::batch::SignedTransactions;
 use node::trust::issue::{Authority, DAY, from_now};
 use node::{Node, Settings};
 use proto::v1 as pb;
@@ -51,7 +51,7 @@ async fn senders_sign_once_a_node_asks_for_it_and_anybody_can_check_that() {
     let authorities = Authorities::open(nation.path("ca")).expect("the authority");
     let mut watch = auditor.watch(1).with_transactions().with_seals();
     let mut signed = Vec::new();
-    let mut last_seal = None;
+    let mut last_signature = None;
     while let Some(entry) = watch.next_until(streamed.index).await.expect("entries") {
         for seal in &entry.seals {
             let hashes = seal.hashes.as_chunks::<32>().0;
@@ -65,7 +65,7 @@ async fn senders_sign_once_a_node_asks_for_it_and_anybody_can_check_that() {
             let mut changed = hashes.to_vec();
             changed[0][0] ^= 1;
             check(&changed).expect_err("another transaction");
-            last_seal = Some((seal.clone(), hashes.to_vec()));
+            last_signature = Some((seal.clone(), hashes.to_vec()));
         }
     }
     assert_eq!(signed, ["national", "province/32", "province/32", "province/32"]);
@@ -76,7 +76,7 @@ async fn senders_sign_once_a_node_asks_for_it_and_anybody_can_check_that() {
     // Messages that are on their way during a revocation do not look invented.
     nation.authority.revoke(&name("province/32"), None).expect("revoked");
     let authorities = Authorities::open(nation.path("ca")).expect("the authority");
-    let (seal, hashes) = last_seal.expect("the province has signed");
+    let (seal, hashes) = last_signature.expect("the province has signed");
     let check = |after: u64| {
         let time = SystemTime::now() + Duration::from_secs(after);
         check_seal(&seal, &hashes, &authorities, "gongji", time)
@@ -104,7 +104,7 @@ async fn a_stolen_node_cannot_forward_what_it_has_invented() {
     let connector = NodeConnector::new(&keyring, &purpose, &address, Some(leader.id()));
     let channel = Endpoint::from_shared(format!("http://{address}")).expect("an address");
     let channel = channel.connect_with_connector(connector).await.expect("a member may connect");
-    let transactions = codec::encode(&SealedTransactions::from(vec![invented])).into();
+    let transactions = codec::encode(&SignedTransactions::from(vec![invented])).into();
     let header = Some(peer_header(&client, thief.id()).await);
     let request = pb::ProposeRequest { header, hops: 1, transactions, ..Default::default() };
     let refused =

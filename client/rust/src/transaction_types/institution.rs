@@ -8,7 +8,7 @@ use proto::v1::{self as pb, CredentialKind};
 
 impl Client {
     /// Says that relatives should pay up to `amount` of a bill. The highest revision counts, so revisions are safe in
-    /// any order, and zero cancels the bill. [`Receipt::bill_revised`](crate::Receipt::bill_revised) has the aid.
+    /// any order, and zero cancels the bill. [`Success::bill_revised`](crate::Success::bill_revised) has the aid.
     ///
     /// See also [`Call::exact`].
     pub fn revise_bill(
@@ -101,19 +101,23 @@ impl Client {
 
 /// Options of a settlement and of a spending hold. `payment` has more.
 macro_rules! spends {
-    ($verb:ident) => {
-        impl Call<pb::$verb> {
+    ($payload:ident) => {
+        impl Call<pb::$payload> {
             /// The credential that was presented at the counter, and its holder. The default is the
             /// beneficiary's own electronic code.
-            pub fn credential(mut self, kind: CredentialKind, holder: impl Into<String>) -> Call<pb::$verb> {
-                self.verb.credential = Some(pb::Credential { kind: kind as i32, holder: holder.into() });
+            pub fn credential(
+                mut self,
+                kind: CredentialKind,
+                holder: impl Into<String>,
+            ) -> Call<pb::$payload> {
+                self.payload.credential = Some(pb::Credential { kind: kind as i32, holder: holder.into() });
                 self
             }
 
             /// The kind of treatment (med_type), 2 to 8 digits. The default is 11 at a hospital and
             /// 41 at a pharmacy.
-            pub fn med_type(mut self, med_type: impl Into<String>) -> Call<pb::$verb> {
-                self.verb.med_type = med_type.into();
+            pub fn med_type(mut self, med_type: impl Into<String>) -> Call<pb::$payload> {
+                self.payload.med_type = med_type.into();
                 self
             }
         }
@@ -126,7 +130,7 @@ spends!(AuthoriseSpend);
 impl Call<pb::ConfirmSpend> {
     /// Pays only this amount of the personal share. The rest of the hold is released.
     pub fn only(mut self, amount: Yuan) -> Call<pb::ConfirmSpend> {
-        self.verb.amount = Some(amount.to_string());
+        self.payload.amount = Some(amount.to_string());
         self
     }
 }
@@ -134,7 +138,7 @@ impl Call<pb::ConfirmSpend> {
 impl Call<pb::ReviseBill> {
     /// Has the revision refused unless relatives pay exactly its amount.
     pub fn exact(mut self) -> Call<pb::ReviseBill> {
-        self.verb.exact = true;
+        self.payload.exact = true;
         self
     }
 }
@@ -142,7 +146,7 @@ impl Call<pb::ReviseBill> {
 impl Call<pb::Refund> {
     /// Refunds only this amount of the personal share.
     pub fn only(mut self, amount: Yuan) -> Call<pb::Refund> {
-        self.verb.amount = Some(amount.to_string());
+        self.payload.amount = Some(amount.to_string());
         self
     }
 }

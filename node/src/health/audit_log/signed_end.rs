@@ -1,4 +1,4 @@
-//! The signed end of the audit trail: the node's signature over the place and the hash of a line.
+//! The signed end of the audit log: the node's signature over the place and the hash of a line.
 //!
 //! The hash covers all lines before it. So nobody who lacks the key can write these lines anew or cut them off
 //! unnoticed, and nobody at all once a copy of the signed end has left the machine.

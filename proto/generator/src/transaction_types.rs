@@ -49,32 +49,37 @@ fn fields(message: &MessageDescriptor) -> Vec<String> {
 
 /// Lets the SDK send each verb.
 pub fn sdk(api: &DescriptorPool) -> String {
-    let verbs = concat_map(variants(api, "Transaction", "call"), |verb| {
-        let name = verb.name();
-        format!("impl Verb for pb::{name} {{ fn into_call(self) -> PbCall {{ PbCall::{name}(self) }} }}\n\n")
+    let transaction_types = concat_map(variants(api, "Transaction", "call"), |transaction_type| {
+        let name = transaction_type.name();
+        format!(
+            "impl TransactionType for pb::{name} {{ fn into_call(self) -> PbCall {{ PbCall::{name}(self) }} }}\n\n"
+        )
     });
-    format!("use super::{{PbCall, Verb, pb}};\n\n{verbs}")
+    format!("use super::{{PbCall, TransactionType, pb}};\n\n{transaction_types}")
 }
 
 /// Converts each verb to the ledger's type and back.
 pub fn calls(api: &DescriptorPool) -> String {
-    let verbs = variants(api, "Transaction", "call");
-    let names = || verbs.iter().map(MessageDescriptor::name);
+    let transaction_types = variants(api, "Transaction", "call");
+    let names = || transaction_types.iter().map(MessageDescriptor::name);
     let reads = concat_map(names(), |name| {
-        let verb = if name == ENROL_AND_PROPOSE { "ProposeRelation" } else { name };
+        let transaction_type = if name == ENROL_AND_PROPOSE { "ProposeRelation" } else { name };
         format!(
-            "PbCall::{name}(message) => ({:?}, Read::read(message).map(Call::{verb})),\n",
+            "PbCall::{name}(message) => ({:?}, Read::read(message).map(Call::{transaction_type})),\n",
             name.to_snake_case()
         )
     });
     let ledger_names = || names().filter(|name| *name != ENROL_AND_PROPOSE);
     let writes = concat_map(ledger_names(), |name| match name {
-        "ProposeRelation" => "Call::ProposeRelation(verb) => write_proposal(verb),\n".to_owned(),
-        _ => format!("Call::{name}(verb) => PbCall::{name}(verb.write()),\n"),
+        "ProposeRelation" => "Call::ProposeRelation(payload) => write_proposal(payload),\n".to_owned(),
+        _ => format!("Call::{name}(payload) => PbCall::{name}(payload.write()),\n"),
     });
-    let conversions = concat_map(verbs.iter().filter(|verb| !BY_HAND.contains(&verb.name())), |verb| {
-        format!("    {} {{ {} }}\n", verb.name(), fields(verb).join(", "))
-    });
+    let conversions = concat_map(
+        transaction_types.iter().filter(|transaction_type| !BY_HAND.contains(&transaction_type.name())),
+        |transaction_type| {
+            format!("    {} {{ {} }}\n", transaction_type.name(), fields(transaction_type).join(", "))
+        },
+    );
     let random = concat_map(ledger_names(), |name| format!("Call::{name}(Random::random(source)),\n"));
     format!(
         "use super::*;

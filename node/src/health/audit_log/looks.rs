@@ -1,4 +1,4 @@
-//! Decides which looks at records get a line in the audit trail.
+//! Decides which looks at records get a line in the audit log.
 //!
 //! Programs look all day long: a gateway forecasts the bill of every patient. So the lines of a reader are
 //! limited. Each kind of look has a limit of its own, so that such work does not keep a clerk's look at a

@@ -4,7 +4,7 @@
 //! journal, so it counts as a look at the persons whom it is about.
 
 use super::{Answered, QueryCall};
-use crate::health::admin_log::LookKind;
+use crate::health::audit_log::LookKind;
 use crate::propose::screening::MEETS_BUG;
 use crate::service::authorization::{Visible, authorize_transaction};
 use crate::service::{fault_status, parse_client_transaction};
@@ -31,7 +31,7 @@ impl QueryCall<'_> {
             .map_err(|error| status::bad_field(&format!("transaction.{}", error.field), &error.problem))?;
         authorize_transaction(self.shared, self.viewer.identity(), &transaction).await?;
         self.wait_until_fresh(request.consistency.as_ref()).await?;
-        let outcome = self.shared.state.forecast(self.attempt, now, &transaction).map_err(fault_status)?;
+        let outcome = self.shared.state.dry_run(self.attempt, now, &transaction).map_err(fault_status)?;
         let outcome = outcome.ok_or_else(|| status::bad_field("transaction.call", MEETS_BUG))?;
 
         let fields = TRANSACTION.write_short(&message);

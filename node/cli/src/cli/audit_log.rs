@@ -3,12 +3,12 @@
 use crate::cli_error::{CliError, Exit, from_fault};
 use crate::show;
 use client::proof::WitnessKey;
-use node::health::admin_log::{self, SignedEnd};
+use node::health::audit_log::{self, SignedEnd};
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
 #[derive(Debug, clap::Args)]
-pub struct TrailArgs {
+pub struct AuditLogArgs {
     /// The node's data directory
     data_dir: PathBuf,
     /// A copy of trail-ends/latest.end that was kept elsewhere. The log must still have all that it has signed
@@ -19,23 +19,23 @@ pub struct TrailArgs {
     witnesses: Option<PathBuf>,
 }
 
-pub fn run(args: &TrailArgs) -> Result<Exit, CliError> {
+pub fn run(args: &AuditLogArgs) -> Result<Exit, CliError> {
     let data_dir = &args.data_dir;
     let keys = args.witnesses.as_deref().map(read_keys).transpose()?;
-    let (lines, broken) = admin_log::read(data_dir).map_err(from_fault)?;
+    let (lines, broken) = audit_log::read(data_dir).map_err(from_fault)?;
     lines.iter().for_each(show::line);
     if let Some(place) = broken {
         return Err(differs(tr!("the audit log was changed before or at {place}", place)));
     }
 
-    let stored = admin_log::end_files(data_dir).map_err(from_fault)?;
+    let stored = audit_log::end_files(data_dir).map_err(from_fault)?;
     for path in stored.iter().chain(&args.ends) {
         check_end(data_dir, path, keys.as_deref())?;
     }
-    if !stored.contains(&admin_log::latest_end_file(data_dir)) {
+    if !stored.contains(&audit_log::latest_end_file(data_dir)) {
         let message = tr!("the audit log has no signed end, so it may have been written anew or cut off");
         // Versions that did not sign have left such logs.
-        if keys.is_some() || lines.iter().any(|line| admin_log::mentions_signature(line)) {
+        if keys.is_some() || lines.iter().any(|line| audit_log::mentions_signature(line)) {
             return Err(differs(message));
         }
         show::warning(message);

@@ -173,7 +173,7 @@ impl Client {
 impl Call<pb::RegisterProvince> {
     /// Takes effect at this time.
     pub fn effective(mut self, moment: SystemTime) -> Call<pb::RegisterProvince> {
-        self.verb.effective = Some(Timestamp::from(moment));
+        self.payload.effective = Some(Timestamp::from(moment));
         self
     }
 }
@@ -181,7 +181,7 @@ impl Call<pb::RegisterProvince> {
 impl Call<pb::SetAreaOpen> {
     /// Closes the area again at this time.
     pub fn until(mut self, moment: SystemTime) -> Call<pb::SetAreaOpen> {
-        self.verb.until = Some(Timestamp::from(moment));
+        self.payload.until = Some(Timestamp::from(moment));
         self
     }
 }
@@ -189,13 +189,13 @@ impl Call<pb::SetAreaOpen> {
 impl Call<pb::SetTariff> {
     /// Allows exactly this amount.
     pub fn exactly(mut self, amount: Yuan) -> Call<pb::SetTariff> {
-        self.verb.tariff = Some(set_tariff::Tariff::Exactly(amount.to_string()));
+        self.payload.tariff = Some(set_tariff::Tariff::Exactly(amount.to_string()));
         self
     }
 
     /// Says that the area does not offer this insurance.
     pub fn not_offered(mut self) -> Call<pb::SetTariff> {
-        self.verb.tariff = Some(set_tariff::Tariff::NotOffered(pb::NotOffered {}));
+        self.payload.tariff = Some(set_tariff::Tariff::NotOffered(pb::NotOffered {}));
         self
     }
 }

@@ -7,25 +7,25 @@ use std::fmt;
 
 /// The signature over a message, as the log keeps it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Seal {
+pub struct SenderSignature {
     /// The position of the message's first transaction in the log entry.
     pub first: u32,
     /// The number of transactions that the log entry has from the message.
     pub count: u32,
     /// The other transactions of the message, which were malformed: their positions in it, and their hashes.
     pub malformed: Vec<(u32, [u8; 32])>,
-    /// The encoded message `Seal` of the API.
+    /// The encoded message `SenderSignature` of the API.
     pub seal: Vec<u8>,
 }
 
 /// Transactions in the order of the log, with the seals of the messages in which they came.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SealedTransactions {
+pub struct SignedTransactions {
     /// The transactions.
     #[serde(deserialize_with = "deserialize_transactions")]
     pub transactions: Vec<Transaction>,
     /// The seals. Messages without a seal have none.
-    pub seals: Vec<Seal>,
+    pub seals: Vec<SenderSignature>,
     /// The senders. They are encoded apart, because programs before rule level 6 do not know them.
     #[serde(skip)]
     pub senders: Senders,
@@ -61,22 +61,22 @@ fn deserialize_transactions<'de, D: Deserializer<'de>>(
     deserializer.deserialize_seq(TransactionsVisitor)
 }
 
-impl From<Vec<Transaction>> for SealedTransactions {
-    fn from(transactions: Vec<Transaction>) -> SealedTransactions {
-        SealedTransactions { transactions, ..SealedTransactions::default() }
+impl From<Vec<Transaction>> for SignedTransactions {
+    fn from(transactions: Vec<Transaction>) -> SignedTransactions {
+        SignedTransactions { transactions, ..SignedTransactions::default() }
     }
 }
 
-impl SealedTransactions {
+impl SignedTransactions {
     /// Names the sender of all transactions.
-    pub fn sent_by(mut self, sender: Sender) -> SealedTransactions {
+    pub fn sent_by(mut self, sender: Sender) -> SignedTransactions {
         self.senders = Senders::default();
         self.senders.push(self.transactions.len(), Some(sender));
         self
     }
 
     /// Adds the transactions of further messages.
-    pub fn append(&mut self, mut more: SealedTransactions) {
+    pub fn append(&mut self, mut more: SignedTransactions) {
         let first = self.transactions.len() as u32;
         for seal in &mut more.seals {
             seal.first += first;
@@ -91,7 +91,7 @@ impl SealedTransactions {
     }
 
     /// The size of the seals in a log entry, roughly.
-    pub fn seal_bytes(&self) -> usize {
+    pub fn signature_bytes(&self) -> usize {
         /// The numbers and lengths in a seal.
         const FIXED_BYTES: usize = 16;
         /// The position and the hash of a malformed transaction.
@@ -103,7 +103,7 @@ impl SealedTransactions {
     }
 }
 
-impl Seal {
+impl SenderSignature {
     /// The transactions of the log entry that came in this message.
     pub fn covered<'a>(&self, entry: &'a [Transaction]) -> Option<&'a [Transaction]> {
         entry.get(self.first as usize..)?.get(..self.count as usize)

@@ -126,7 +126,7 @@ impl Client {
 impl Call<pb::EnrolPerson> {
     /// Enrols the person as retired.
     pub fn retired(mut self) -> Call<pb::EnrolPerson> {
-        self.verb.retired = true;
+        self.payload.retired = true;
         self
     }
 }
@@ -134,7 +134,7 @@ impl Call<pb::EnrolPerson> {
 impl Call<pb::Payout> {
     /// Pays out only this amount. An estate is always paid as a whole.
     pub fn only(mut self, amount: Yuan) -> Call<pb::Payout> {
-        self.verb.amount = Some(amount.to_string());
+        self.payload.amount = Some(amount.to_string());
         self
     }
 }
