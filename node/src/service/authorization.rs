@@ -10,7 +10,7 @@ use crate::service::shared::Shared;
 use crate::trust::identity::Identity;
 use ::ledger::id::KeyFingerprint;
 use ::ledger::state::{
-    ApplicationNo, CaseNo, HoldNo, InstitutionRecord, OfferNo, Payee, PaymentNo, PersonNo, RecordNo,
+    ApplicationNo, CaseNo, HoldNo, InstitutionRecord, Issuer, OfferNo, Payee, PaymentNo, PersonNo, RecordNo,
     RefundNo, RelationNo, State,
 };
 use ::ledger::{Area, Caller, Institution, Person, Position, Province, Transaction};
@@ -19,6 +19,7 @@ use proto::status;
 use proto::v1::Reason;
 use state::miss::{Attempt, overlap, retry};
 use std::future::ready;
+use std::ops::Deref;
 use tonic::{Request, Status};
 
 /// The metadata key for the person on whose behalf the platform asks.
@@ -32,6 +33,45 @@ pub(super) struct Viewer {
     person: Option<Person>,
     /// The key with which it computes ids, if it has stated one.
     pub(super) key: Option<KeyFingerprint>,
+}
+
+/// Something that the viewer of a query may see. Every query must return one, and only the checks of [`Viewer`] make one.
+#[derive(Clone, Copy)]
+pub(super) struct Checked<T = ()>(T);
+
+impl<T> Checked<T> {
+    /// An answer that every caller of its `rpc` may see, such as a register or an empty list.
+    pub(super) fn unrestricted(answer: T) -> Checked<T> {
+        Checked(answer)
+    }
+
+    /// Makes the answer from what was checked.
+    pub(super) fn map<U>(self, convert: impl FnOnce(T) -> U) -> Checked<U> {
+        Checked(convert(self.0))
+    }
+
+    /// Takes an answer that has only what this check covers.
+    pub(super) fn covers<U>(self, answer: U) -> Checked<U> {
+        Checked(answer)
+    }
+
+    pub(super) fn into_inner(self) -> T {
+        self.0
+    }
+}
+
+impl<T> Deref for Checked<T> {
+    type Target = T;
+
+    fn deref(&self) -> &T {
+        &self.0
+    }
+}
+
+impl<T> FromIterator<Checked<T>> for Checked<Vec<T>> {
+    fn from_iter<I: IntoIterator<Item = Checked<T>>>(rows: I) -> Checked<Vec<T>> {
+        Checked(rows.into_iter().map(Checked::into_inner).collect())
+    }
 }
 
 /// The persons, institutions and areas that a record is about.
@@ -137,6 +177,35 @@ impl Viewer {
         record.parties(state).is_none_or(|parties| self.is_party(state, &parties))
     }
 
+    /// Returns a record if the viewer may see it.
+    pub(super) fn check<R: Visible>(&self, state: &State, record: R) -> Option<Checked<R>> {
+        self.may_see(state, record).then_some(Checked(record))
+    }
+
+    /// Allows the records of these parties, if the viewer speaks for one of them.
+    pub(super) fn check_parties(&self, state: &State, parties: &Parties) -> Option<Checked> {
+        self.is_party(state, parties).then_some(Checked(()))
+    }
+
+    /// Allows the records of a caller, if the viewer reads for it.
+    pub(super) fn check_caller(&self, state: &State, caller: &Caller) -> Option<Checked> {
+        self.reads_for(state, caller).then_some(Checked(()))
+    }
+
+    /// Allows the bills of an issuer, if the viewer reads for it or sends its bills.
+    pub(super) fn check_issuer(&self, state: &State, issuer: Issuer) -> Option<Checked> {
+        match issuer {
+            Issuer::Institution(code) => self.check_parties(state, &Parties::institution(code)),
+            Issuer::Insurers(province) if self.identity.is_gateway_of(province) => Some(Checked(())),
+            Issuer::Insurers(province) => self.check_caller(state, &Caller::Province(province)),
+        }
+    }
+
+    /// Allows what supervisors see, such as senders and risks. A gateway sees that only of its own name.
+    pub(super) fn check_supervisor(&self, of_name: &str) -> Option<Checked> {
+        (self.identity.sees_senders() || self.identity.is_gateway_named(of_name)).then_some(Checked(()))
+    }
+
     /// True if the viewer speaks for one of these parties.
     pub(super) fn is_party(&self, state: &State, parties: &Parties) -> bool {
         if self.identity.reads_everything() {
@@ -170,10 +239,10 @@ impl Viewer {
         &self,
         state: &State,
         limited_to: &[Option<Province>],
-    ) -> Result<(), Status> {
+    ) -> Result<Checked, Status> {
         let is_own = |province: &Province| self.speaks_for(state, &Caller::Province(*province));
         if self.identity.reads_everything() || limited_to.iter().flatten().any(is_own) {
-            return Ok(());
+            return Ok(Checked(()));
         }
         let message = "payments between provinces are shown to the national agency, to auditors, and to a province that names itself";
         Err(status::status(Reason::CallerNotYours, message))
@@ -181,9 +250,9 @@ impl Viewer {
 
     /// Allows sums between areas only to provinces, the nation and auditors. Every province may see
     /// all of them, because it checks the digest of the month.
-    pub(super) fn authorize_area_sums(&self) -> Result<(), Status> {
+    pub(super) fn authorize_area_sums(&self) -> Result<Checked, Status> {
         if self.identity.reads_everything() || self.identity.is_province() {
-            return Ok(());
+            return Ok(Checked(()));
         }
         let message = "sums between areas are shown to the national agency, to auditors and to provinces";
         Err(status::status(Reason::CallerNotYours, message))
@@ -258,9 +327,9 @@ pub(super) async fn authorize_transaction(
     shared: &Shared,
     identity: &Identity,
     transaction: &Transaction,
-) -> Result<(), Status> {
+) -> Result<Checked, Status> {
     if authorize_transactions(shared, identity, std::slice::from_ref(transaction), true).await? == [true] {
-        return Ok(());
+        return Ok(Checked(()));
     }
     Err(unauthorized_transaction(identity))
 }

@@ -26,7 +26,7 @@ mod relations;
 mod risks;
 mod spendable;
 
-use super::authorization::{Viewer, Visible};
+use super::authorization::{Checked, Viewer, Visible};
 use crate::health::audit_log::LookKind;
 use crate::service::shared::Shared;
 use ::ledger::State;
@@ -79,7 +79,7 @@ impl<'a> OpenQuery<'a> {
     }
 
     /// Answers a request, with as many attempts as its reads from disk take.
-    async fn answer<Q: Clone, A, F: Future<Output = Answered<A>>>(
+    async fn answer<Q: Clone, A, F: Future<Output = Answered<Checked<A>>>>(
         &'a self,
         asked: Request<Q>,
         query: impl Fn(QueryCall<'a>, Q) -> F,
@@ -88,7 +88,7 @@ impl<'a> OpenQuery<'a> {
         let request = asked.into_inner();
         let attempts =
             retry(|attempt| query(QueryCall { shared, viewer, is_fresh, attempt }, request.clone()));
-        attempts.await.map(Response::new)
+        attempts.await.map(|answer| Response::new(answer.into_inner()))
     }
 }
 
@@ -110,12 +110,12 @@ macro_rules! records {
             $table:ident, $read:ident, $write:ident, $absent:literal;
     )*) => {
         impl QueryCall<'_> {
-            $(async fn $method(&self, request: pb::$request_type) -> Answered<pb::$response_type> {
+            $(async fn $method(&self, request: pb::$request_type) -> Answered<Checked<pb::$response_type>> {
                 let id = wire::$read(stringify!($record), &request.$record).map_err(invalid_field)?;
                 let (state, header) = self.read_state(request.consistency).await?;
-                let record = state.$table.find(id).filter(|record| self.authorize_read(&state, *record));
+                let record = state.$table.find(id).and_then(|record| self.authorize_read(&state, record));
                 let record = record.ok_or_else(|| not_found($absent))?;
-                Ok(pb::$response_type { header, $record: Some(wire::$write(&state, record)) })
+                Ok(record.map(|record| pb::$response_type { header, $record: Some(wire::$write(&state, record)) }))
             })*
         }
     };
@@ -158,16 +158,13 @@ impl QueryCall<'_> {
         Ok((state, header))
     }
 
-    /// True if the viewer may see a record. If so, the access to its persons is noted for the audit log.
-    fn authorize_read(&self, state: &State, record: impl Visible) -> bool {
-        let Some(parties) = record.parties(state) else { return true };
-        let is_visible = self.viewer.is_party(state, &parties);
-        if is_visible {
-            for person in parties.persons() {
-                self.note_access_to(state, person);
-            }
+    /// Returns a record if the viewer may see it, and notes the access to its persons for the audit log.
+    fn authorize_read<R: Visible>(&self, state: &State, record: R) -> Option<Checked<R>> {
+        let checked = self.viewer.check(state, record)?;
+        for person in record.parties(state).unwrap_or_default().persons() {
+            self.note_access_to(state, person);
         }
-        is_visible
+        Some(checked)
     }
 
     fn note_access_to(&self, state: &State, person: PersonNo) {
@@ -190,11 +187,14 @@ impl QueryCall<'_> {
         self.viewer.note_access(self.shared, subject);
     }
 
-    async fn get_person(&self, request: pb::GetPersonRequest) -> Answered<pb::GetPersonResponse> {
+    async fn get_person(&self, request: pb::GetPersonRequest) -> Answered<Checked<pb::GetPersonResponse>> {
         let person = wire::person_from_proto("person", &request.person).map_err(invalid_field)?;
         let (state, header) = self.read_state(request.consistency).await?;
         let person = self.find_visible_person(&state, person)?;
-        Ok(pb::GetPersonResponse { header, person: Some(wire::person_to_proto(&state, person)) })
+        Ok(person.map(|person| pb::GetPersonResponse {
+            header,
+            person: Some(wire::person_to_proto(&state, person)),
+        }))
     }
 }
 

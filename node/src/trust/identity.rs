@@ -1,16 +1,18 @@
 //! Authentication and authorization: the identity at the other end of a connection, and the methods that it
 //! may call.
 //!
-//! An identity comes from a certificate, which names its holder. The table `PERMISSIONS` lists the names that
-//! may call each method. Further checks follow later: for whom a client may send transactions
+//! An identity comes from a certificate, which names its holder. `access` has the roles that may call each method.
+//! Further checks follow later: for whom a client may send transactions
 //! (`Identity::may_send`), and which records it may read (`service::authorization`). `docs/rights.md` shows
 //! the result.
 
+use super::access::{Access, Role};
 use client::trust::Name::{Agency, Auditor, Institution, National, Operator, Platform, Province};
 use client::trust::{Holder, Job, Name, Office};
 use host::NodeId;
 use host::clock;
 use ledger::{Caller, Transaction};
+use proto::provinces::NODE_IDS_PER_PROVINCE;
 use proto::status;
 use proto::v1::Reason;
 use std::fmt;
@@ -20,14 +22,11 @@ use tonic::Status;
 use tonic::codegen::http::{Extensions, HeaderMap, HeaderValue};
 use tonic::metadata::MetadataMap;
 
-/// A node's id is its province's code times this number, plus its incarnation.
-pub(crate) const NODES_PER_PROVINCE: u64 = 1_000_000;
-
 const CENTURY: Duration = Duration::from_secs(100 * 365 * 86_400);
 
 /// The code of the province to which a node belongs.
 pub(crate) fn province_code(node: NodeId) -> u64 {
-    node / NODES_PER_PROVINCE
+    node / NODE_IDS_PER_PROVINCE
 }
 
 /// The identity of the other end of a connection.
@@ -41,152 +40,20 @@ pub enum Identity {
     Named(Arc<Holder>),
 }
 
-/// True for the names that may call a method.
-type NamePredicate = fn(&Name) -> bool;
-
-const IS_JOB: NamePredicate = |name| matches!(name, Name::Job(_));
-const IS_GATEWAY: NamePredicate = |name| matches!(name, Name::Job(Job::Gateway(_)));
-const IS_BRIDGE: NamePredicate = |name| matches!(name, Name::Job(Job::Bridge(_)));
-const IS_LOADER: NamePredicate = |name| matches!(name, Name::Job(Job::Loader(_)));
-const IS_READER: NamePredicate = |name| matches!(name, Name::Job(Job::Reader { .. }));
-/// The broad names of agencies, which have the rights of all their jobs.
-const IS_AGENCY: NamePredicate = |name| matches!(name, National | Province(_) | Agency(_));
-const IS_AGENCY_OR_STAFF: NamePredicate =
-    |name| IS_AGENCY(name) || matches!(name, Name::Job(Job::Staff { .. }));
-/// The names that both send and read for a party to the ledger.
-const IS_PARTY: NamePredicate = |name| IS_AGENCY_OR_STAFF(name) || matches!(name, Institution(_) | Platform);
-
-/// The names that may send transactions.
-const MAY_SUBMIT: NamePredicate =
-    |name| IS_PARTY(name) || IS_GATEWAY(name) || IS_BRIDGE(name) || IS_LOADER(name);
-/// The names that may call every query. Gateways, bridges and loaders have only those that their programs call.
-const MAY_READ: NamePredicate = |name| IS_PARTY(name) || IS_READER(name) || *name == Auditor;
-const MAY_READ_OR_GATEWAY: NamePredicate = |name| MAY_READ(name) || IS_GATEWAY(name);
-const MAY_READ_OR_LOADER: NamePredicate = |name| MAY_READ(name) || IS_LOADER(name);
-/// The names that may read registers and settings.
-const MAY_READ_REGISTERS: NamePredicate = |name| MAY_READ_OR_GATEWAY(name) || IS_LOADER(name);
-/// The names that may follow a book.
-const MAY_READ_BOOK: NamePredicate = |name| MAY_READ_OR_LOADER(name) || IS_BRIDGE(name);
-/// The names that may see the status of the nodes.
-const MAY_MONITOR: NamePredicate =
-    |name| MAY_AUDIT(name) || MAY_READ(name) && matches!(name.office(), Some(Office::Province(_)));
-const MAY_AUDIT: NamePredicate = |name| {
-    matches!(name, Auditor | Operator { .. }) || MAY_READ(name) && name.office() == Some(Office::National)
-};
-const MAY_OPERATE: NamePredicate = |name| matches!(name, Operator { .. });
-/// Only operators of all nodes may change the membership.
-const MAY_CHANGE_MEMBERS: NamePredicate = |name| matches!(name, Operator { province: None, .. });
-
-/// The names that may call each method. The first matching row counts. Nobody may call a method that is not
-/// listed here or in `PUBLIC_METHODS`. Operators of a province ask other nodes only for the status.
-const PERMISSIONS: &[(&str, NamePredicate)] = &[
-    ("/gongji.v1.Ledger/Submit", MAY_SUBMIT),
-    ("/gongji.v1.Ledger/SubmitBatch", MAY_SUBMIT),
-    ("/gongji.v1.Ledger/SubmitStream", MAY_SUBMIT),
-    ("/gongji.v1.Ledger/GetReceipt", |name| IS_PARTY(name) || IS_READER(name)),
-    ("/gongji.v1.Ledger/Watch", MAY_READ_OR_LOADER),
-    ("/gongji.v1.Ledger/Feed", MAY_READ_BOOK),
-    ("/gongji.v1.Ledger/Prove", MAY_READ),
-    ("/gongji.v1.Ledger/GetHead", MAY_READ),
-    ("/gongji.v1.Query/GetActivity", |name| MAY_READ(name) || MAY_MONITOR(name)),
-    ("/gongji.v1.Query/Forecast", |name| MAY_READ_OR_GATEWAY(name) && !IS_READER(name) || IS_LOADER(name)),
-    ("/gongji.v1.Query/CheckDonors", |name| MAY_READ_OR_GATEWAY(name) && !IS_READER(name)),
-    ("/gongji.v1.Query/FindEnrolled", |name| IS_AGENCY_OR_STAFF(name) || IS_LOADER(name)),
-    ("/gongji.v1.Query/FindPayment", MAY_READ_OR_GATEWAY),
-    ("/gongji.v1.Query/GetBill", MAY_READ_OR_GATEWAY),
-    ("/gongji.v1.Query/GetInstitution", MAY_READ_REGISTERS),
-    ("/gongji.v1.Query/ListInstitutions", MAY_READ_REGISTERS),
-    ("/gongji.v1.Query/ListDecisions", MAY_READ_OR_GATEWAY),
-    ("/gongji.v1.Query/GetPayment", MAY_READ_OR_GATEWAY),
-    ("/gongji.v1.Query/GetPolicy", MAY_READ_REGISTERS),
-    ("/gongji.v1.Query/GetPersonKeys", MAY_READ_REGISTERS),
-    ("/gongji.v1.Query/GetRestore", |name| MAY_READ_REGISTERS(name) || IS_BRIDGE(name) || MAY_OPERATE(name)),
-    ("/gongji.v1.Query/ListPayments", MAY_READ_OR_GATEWAY),
-    ("/gongji.v1.Query/Reconcile", MAY_READ_OR_GATEWAY),
-    ("/gongji.v1.Query/GetProvince", |name| MAY_READ_REGISTERS(name) || IS_BRIDGE(name)),
-    ("/gongji.v1.Query/ListBookAccounts", MAY_READ_BOOK),
-    ("/gongji.v1.Query/ListRelations", MAY_READ_BOOK),
-    ("/gongji.v1.Query/GetArea", MAY_READ_OR_LOADER),
-    ("/gongji.v1.Query/GetBooking", MAY_READ_OR_LOADER),
-    ("/gongji.v1.Query/GetPerson", MAY_READ_OR_LOADER),
-    ("/gongji.v1.Query/GetRelation", MAY_READ_OR_LOADER),
-    ("/gongji.v1.Query/ListAccounts", MAY_READ_OR_LOADER),
-    ("/gongji.v1.Query/ListGrants", MAY_READ_OR_LOADER),
-    ("/gongji.v1.Query/", MAY_READ),
-    ("/gongji.v1.Cluster/Status", |name| MAY_MONITOR(name) || IS_LOADER(name)),
-    ("/gongji.v1.Cluster/Audit", MAY_AUDIT),
-    ("/gongji.v1.Cluster/Snapshot", MAY_OPERATE),
-    ("/gongji.v1.Cluster/HandOver", MAY_OPERATE),
-    ("/gongji.v1.Cluster/Backup", MAY_OPERATE),
-    ("/gongji.v1.Cluster/BackupChanges", MAY_OPERATE),
-    ("/gongji.v1.Cluster/ConfirmBackup", MAY_OPERATE),
-    ("/gongji.v1.Cluster/ConfirmArchive", MAY_OPERATE),
-    ("/gongji.v1.Cluster/ReadLog", MAY_OPERATE),
-    ("/gongji.v1.Cluster/Diagnose", MAY_OPERATE),
-    ("/gongji.v1.Cluster/Init", MAY_CHANGE_MEMBERS),
-    ("/gongji.v1.Cluster/AddLearner", MAY_CHANGE_MEMBERS),
-    ("/gongji.v1.Cluster/Move", MAY_CHANGE_MEMBERS),
-    ("/gongji.v1.Cluster/Promote", MAY_CHANGE_MEMBERS),
-    ("/gongji.v1.Cluster/Demote", MAY_CHANGE_MEMBERS),
-    ("/gongji.v1.Cluster/Remove", MAY_CHANGE_MEMBERS),
-    ("/gongji.v1.Cluster/SetAutopilot", MAY_CHANGE_MEMBERS),
-];
-
-/// The methods that every name may call, at every node.
-const PUBLIC_METHODS: &[&str] = &[
-    "/gongji.v1.Cluster/ServerInfo",
-    "/gongji.v1.Cluster/OpenConsole",
-    "/grpc.health.v1.Health/",
-    "/grpc.reflection.v1.ServerReflection/",
-    "/grpc.reflection.v1alpha.ServerReflection/",
-];
-
-/// The queries for the records of persons. They find nothing for the app unless it names a person.
-const PERSONAL_QUERIES: &[&str] = &[
-    "FindPayment",
-    "GetApplication",
-    "GetBalances",
-    "GetBooking",
-    "GetCase",
-    "GetHold",
-    "GetOffer",
-    "GetPayment",
-    "GetPerson",
-    "GetRefund",
-    "GetRelation",
-    "GetSpendable",
-    "ListApplications",
-    "ListBills",
-    "ListBookings",
-    "ListGrants",
-    "ListPayments",
-    "ListRelations",
-];
-
-/// True for the name of a query for the records of persons.
-pub(crate) fn is_personal_query(method: &str) -> bool {
-    PERSONAL_QUERIES.contains(&method)
+/// True for the broad name of an agency, which has the rights of all its jobs.
+fn is_agency_itself(name: &Name) -> bool {
+    matches!(name, National | Province(_) | Agency(_))
 }
 
-/// True if a pattern names this method, or its whole service.
-fn matches_method(pattern: &str, path: &str) -> bool {
-    path == pattern || (pattern.ends_with('/') && path.starts_with(pattern))
-}
-
-/// True if a name may call a method of a node.
+/// True if a name may call a method of a node. Operators of a province ask other nodes only for the status.
 fn may_call(name: &Name, path: &str, node: NodeId) -> bool {
     let is_own_node = match name {
         Operator { province: Some(province), .. } => u64::from(*province) == province_code(node),
         _ => true,
     };
-    let row = PERMISSIONS.iter().find(|(method, _)| matches_method(method, path));
     // A province whose node is lost must still see the members.
-    (is_own_node || path.ends_with(".Cluster/Status"))
-        && row.is_some_and(|(_, is_permitted)| is_permitted(name))
-}
-
-fn is_public(path: &str) -> bool {
-    PUBLIC_METHODS.iter().any(|method| matches_method(method, path))
+    let is_right_node = is_own_node || path.ends_with(".Cluster/Status");
+    Access::of(path).callers.iter().any(|role| *role == Role::Anyone || is_right_node && role.includes(name))
 }
 
 /// True if a name may read what concerns a caller. `area` returns an institution's office and pool.
@@ -201,7 +68,7 @@ fn stands_for(name: &Name, caller: &Caller, area: impl Fn() -> Option<[ledger::A
         // The ledger itself refuses transactions of auditors.
         (Platform, Caller::Person(_)) | (Auditor, Caller::Auditor) => true,
         (Institution(own), Caller::Institution(code)) => own.as_bytes() == code.bytes(),
-        _ if IS_GATEWAY(name) && !matches!(caller, Caller::Institution(_)) => false,
+        _ if Role::Gateway.includes(name) && !matches!(caller, Caller::Institution(_)) => false,
         (Name::Job(Job::Loader(_)), Caller::Institution(_)) => false,
         _ => match (name.office(), caller) {
             (Some(Office::National), Caller::National) => true,
@@ -245,13 +112,13 @@ fn is_part_of(job: &Job, transaction: &Transaction, needs_system: bool) -> bool 
 
 /// True for methods that change the cluster or export the ledger.
 pub(crate) fn is_administration(path: &str) -> bool {
-    let is_known = PERMISSIONS.iter().any(|(method, _)| *method == path && !path.ends_with("/Status"));
-    is_known && path.starts_with("/gongji.v1.Cluster/") || path.ends_with(".Cluster/OpenConsole")
+    let method = path.strip_prefix("/gongji.v1.Cluster/").filter(|_| !Access::of(path).callers.is_empty());
+    method.is_some_and(|method| !["Status", "ServerInfo"].contains(&method))
 }
 
 impl Identity {
     pub(crate) fn is_national_operator(&self) -> bool {
-        self.names().is_none_or(|names| names.iter().any(MAY_CHANGE_MEMBERS))
+        self.names().is_none_or(|names| names.iter().any(|name| Role::NationalOperator.includes(name)))
     }
 
     /// The sender of a request. Fails if the request did not come through a port.
@@ -281,8 +148,8 @@ impl Identity {
     /// True for a loader, unless another of its names reads everything that its office does.
     pub(crate) fn is_loader(&self) -> bool {
         let names = self.names().unwrap_or_default();
-        let offices = || names.iter().filter(|name| !IS_LOADER(name)).filter_map(Name::office);
-        let mut loaded = names.iter().filter(|name| IS_LOADER(name)).filter_map(Name::office);
+        let offices = || names.iter().filter(|name| !Role::Loader.includes(name)).filter_map(Name::office);
+        let mut loaded = names.iter().filter(|name| Role::Loader.includes(name)).filter_map(Name::office);
         loaded.any(|office| !offices().any(|other| other.contains(office))) && !self.reads_everything()
     }
 
@@ -293,12 +160,12 @@ impl Identity {
 
     /// True if the status of the nodes may be read.
     pub(crate) fn may_monitor(&self) -> bool {
-        self.has_name(MAY_MONITOR)
+        self.has_role(&[Role::National, Role::Province, Role::Auditor, Role::Operator])
     }
 
     /// True if the status may show the daily exports of an office.
     pub(crate) fn sees_exports_of(&self, office: &Caller) -> bool {
-        self.has_name(MAY_AUDIT) || self.speaks_for(office, || None)
+        self.has_role(&[Role::National, Role::Auditor, Role::Operator]) || self.speaks_for(office, || None)
     }
 
     /// The name, and the serial number of the certificate. Several clerks may have the same name.
@@ -352,7 +219,7 @@ impl Identity {
         if matches!(self, Identity::Nobody) {
             return Err(Status::unauthenticated("use a client certificate, or the link of `gongji console`"));
         }
-        if is_public(path) || self.has_name(|name| may_call(name, path, node)) {
+        if self.has_name(|name| may_call(name, path, node)) {
             return Ok(());
         }
         Err(status::status(Reason::MethodNotYours, &format!("{self} may not call {path} here")))
@@ -360,9 +227,7 @@ impl Identity {
 
     /// Refuses a query of the app that does not say for whom it asks. Every record would seem to be missing.
     pub(crate) fn require_person(&self, path: &str, headers: &HeaderMap) -> Result<(), Status> {
-        let is_needed =
-            self.is_app() && path.strip_prefix("/gongji.v1.Query/").is_some_and(is_personal_query);
-        if is_needed && !headers.contains_key(proto::PERSON) {
+        if self.is_app() && Access::of(path).is_personal && !headers.contains_key(proto::PERSON) {
             let problem = "is missing: the app sends this header with the id of the person for whom it asks";
             return Err(status::bad_field(proto::PERSON, problem));
         }
@@ -372,7 +237,7 @@ impl Identity {
     /// The identity within a call. Only the names count that may call the method. Otherwise, one name could open
     /// the method, and another one the records.
     pub(crate) fn within_method(self, path: &str, node: NodeId) -> Identity {
-        self.narrowed(|name| is_public(path) || may_call(name, path, node))
+        self.narrowed(|name| may_call(name, path, node))
     }
 
     /// Keeps only the names that count, if there are any. A certificate without a job keeps all its names, as in
@@ -396,14 +261,22 @@ impl Identity {
         Err(Status::unauthenticated(format!("{self} is not node/{from}")))
     }
 
+    fn has_role(&self, roles: &[Role]) -> bool {
+        self.has_name(|name| roles.iter().any(|role| role.includes(name)))
+    }
+
     /// True if one of the names is that of a job.
     pub(crate) fn has_job(&self) -> bool {
-        self.names().is_some_and(|names| names.iter().any(IS_JOB))
+        self.names().is_some_and(|names| names.iter().any(|name| matches!(name, Name::Job(_))))
     }
 
     /// The provinces whose gateway this is.
     pub(crate) fn gateway_provinces(&self) -> impl Iterator<Item = u8> {
-        self.names().unwrap_or_default().iter().filter(|name| IS_GATEWAY(name)).filter_map(Name::province)
+        self.names()
+            .unwrap_or_default()
+            .iter()
+            .filter(|name| Role::Gateway.includes(name))
+            .filter_map(Name::province)
     }
 
     /// True for the agency of an area, its staff and its readers.
@@ -414,12 +287,14 @@ impl Identity {
 
     /// True for the agency of a province, and for those who read as it: its staff, its readers and its bridge.
     pub(crate) fn is_province(&self) -> bool {
-        self.has_name(|name| matches!(name.office(), Some(Office::Province(_))) && !IS_GATEWAY(name))
+        self.has_name(|name| {
+            matches!(name.office(), Some(Office::Province(_))) && !Role::Gateway.includes(name)
+        })
     }
 
     /// True if the senders of decisions may be seen. Hospitals and the app do not learn who works at an agency.
     pub(crate) fn sees_senders(&self) -> bool {
-        self.has_name(|name| IS_AGENCY_OR_STAFF(name) || IS_READER(name) || *name == Auditor)
+        self.has_name(|name| Role::Agency.includes(name) || Role::Reader.includes(name) || *name == Auditor)
     }
 
     /// True for the platform or the gateway of a province.
@@ -429,17 +304,20 @@ impl Identity {
 
     /// True for the platform or the gateway with this name, such as `gateway/41`.
     pub(crate) fn is_gateway_named(&self, name: &str) -> bool {
-        self.names().unwrap_or_default().iter().any(|own| IS_GATEWAY(own) && own.to_string() == name)
+        self.names()
+            .unwrap_or_default()
+            .iter()
+            .any(|own| Role::Gateway.includes(own) && own.to_string() == name)
     }
 
     /// True if a message may name the members of staff for whom it is sent.
     pub(crate) fn may_name_staff(&self) -> bool {
-        self.has_name(IS_AGENCY)
+        self.has_name(is_agency_itself)
     }
 
     /// True if a message may name the member of staff who has approved it.
     pub(crate) fn may_name_approver(&self) -> bool {
-        self.has_name(IS_AGENCY_OR_STAFF)
+        self.has_name(|name| Role::Agency.includes(name))
     }
 
     /// True if this is the certificate of a member of staff with this id.
@@ -451,9 +329,9 @@ impl Identity {
     /// The identity of a message. If it names people, only the names count that may do so.
     pub(crate) fn within_message(self, metadata: &MetadataMap) -> Identity {
         if metadata.contains_key(proto::STAFF) {
-            self.narrowed(IS_AGENCY)
+            self.narrowed(is_agency_itself)
         } else if metadata.contains_key(proto::APPROVER) {
-            self.narrowed(IS_AGENCY_OR_STAFF)
+            self.narrowed(|name| Role::Agency.includes(name))
         } else {
             self
         }

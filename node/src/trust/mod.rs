@@ -1,9 +1,10 @@
 //! Certificates, and the permissions and signatures of their holders.
 //!
 //! * [`issue`] makes keys, certificates and revocation lists. `certificate` has the node's own ones.
-//! * [`identity`] has the authorization of methods: which ones the holder of a certificate may call.
-//! * `seal` checks the signatures of senders over their transactions.
+//! * [`identity`] is the holder of a certificate, and `access` says which methods it may call.
+//! * `sender_signature` checks the signatures of senders over their transactions.
 
+pub(crate) mod access;
 pub(crate) mod certificate;
 pub mod identity;
 pub mod issue;

@@ -3,6 +3,7 @@
 //! The files are plain Rust and are committed, so that grep, rustfmt and editors find every method. This
 //! program needs none of them, so it runs even while the other crates do not compile.
 
+mod access;
 mod messages;
 mod queries;
 mod tables;
@@ -50,6 +51,7 @@ fn the_generated_files_follow_from_the_api() -> Result<(), Box<dyn Error>> {
         ("client/rust/src/query/pages/lists.rs", queries::sdk_lists(&api)),
         ("node/cli/src/cli/query/records.rs", queries::commands(&api)),
         ("node/src/service/query/methods.rs", queries::service(&api)),
+        ("node/src/trust/access/methods.rs", access::table(&api)),
         ("node/wire/src/calls/transaction_types.rs", transaction_types::calls(&api)),
         ("node/wire/src/events/kinds.rs", transaction_types::events(&api)),
         ("node/wire/src/invoice/books.rs", transaction_types::books(&api)),

@@ -3,7 +3,7 @@
 mod list;
 
 use super::{Answered, QueryCall, invalid_field, not_found};
-use crate::service::authorization::Parties;
+use crate::service::authorization::{Checked, Parties};
 use ::ledger::query::accounts::{self, AccountSums, Keeper};
 use ::ledger::query::book;
 use ::ledger::state::BookingName;
@@ -17,25 +17,30 @@ use tonic::codegen::BoxStream;
 const RECORDS_PER_STEP: usize = 4_096;
 
 impl QueryCall<'_> {
-    pub async fn get_booking(&self, request: pb::GetBookingRequest) -> Answered<pb::GetBookingResponse> {
+    pub async fn get_booking(
+        &self,
+        request: pb::GetBookingRequest,
+    ) -> Answered<Checked<pb::GetBookingResponse>> {
         let area = wire::area_from_proto("area", &request.area).map_err(invalid_field)?;
         let reference = wire::reference_from_proto("reference", &request.reference).map_err(invalid_field)?;
         let (state, header) = self.read_state(request.consistency).await?;
+        let absent =
+            || not_found("the area has not used this reference, or this certificate may not see its booking");
+        let record = state.bookings.get((area, BookingName::Reference(reference))).ok_or_else(absent)?;
         // The reference stays the area's when the person has left.
-        let is_own = self.viewer.is_party(&state, &Parties::area(area));
-        let record = state.bookings.get((area, BookingName::Reference(reference)));
-        let record = record.filter(|record| is_own || self.viewer.may_see(&state, record.person));
-        let absent = "the area has not used this reference, or this certificate may not see its booking";
-        let record = record.ok_or_else(|| not_found(absent))?;
+        let checked = self.viewer.check_parties(&state, &Parties::area(area));
+        let checked = checked
+            .or_else(|| Some(self.viewer.check(&state, record.person)?.covers(())))
+            .ok_or_else(absent)?;
         self.note_access_to(&state, record.person);
         let booking = Some(wire::booking_to_proto(&state, area, Some(reference), record));
-        Ok(pb::GetBookingResponse { header, booking })
+        Ok(checked.covers(pb::GetBookingResponse { header, booking }))
     }
 
     pub async fn list_accounts(
         &self,
         request: pb::ListAccountsRequest,
-    ) -> Answered<BoxStream<pb::ListAccountsResponse>> {
+    ) -> Answered<Checked<BoxStream<pb::ListAccountsResponse>>> {
         let keeper = match &request.keeper {
             Some(list_accounts_request::Keeper::Area(code)) => {
                 Keeper::Area(wire::area_from_proto("area", code).map_err(invalid_field)?)
@@ -52,7 +57,7 @@ impl QueryCall<'_> {
     pub async fn list_book_accounts(
         &self,
         request: pb::ListBookAccountsRequest,
-    ) -> Answered<BoxStream<pb::ListBookAccountsResponse>> {
+    ) -> Answered<Checked<BoxStream<pb::ListBookAccountsResponse>>> {
         let province = wire::province_from_proto("province", &request.province).map_err(invalid_field)?;
         self.open_list(Keeper::Province(province), request.consistency, Book { province, outside: false })
             .await
@@ -64,19 +69,19 @@ impl QueryCall<'_> {
         keeper: Keeper,
         consistency: Option<pb::Consistency>,
         list: L,
-    ) -> Answered<BoxStream<L::Message>> {
+    ) -> Answered<Checked<BoxStream<L::Message>>> {
         self.wait_until_fresh(consistency.as_ref()).await?;
-        self.check_keeper(keeper)?;
+        let checked = self.check_keeper(keeper)?;
         self.note_access(&match keeper {
             Keeper::Area(area) => format!("the accounts of {area}"),
             Keeper::Province(province) => format!("the accounts of {province}"),
         });
-        list::open(self.shared, self.viewer.origin, list)
+        Ok(checked.covers(list::open(self.shared, self.viewer.origin, list)?))
     }
 
     /// Refuses the accounts of others. Refuses unknown codes, too, because an empty list would hide a typing
     /// error.
-    fn check_keeper(&self, keeper: Keeper) -> Answered<()> {
+    fn check_keeper(&self, keeper: Keeper) -> Answered<Checked> {
         let state = self.reader()?;
         let (caller, is_known, message) = match keeper {
             Keeper::Area(area) => {
@@ -88,11 +93,11 @@ impl QueryCall<'_> {
                 "the province is not registered",
             ),
         };
-        if !self.viewer.reads_for(&state, &caller) {
+        let Some(checked) = self.viewer.check_caller(&state, &caller) else {
             let message = "accounts are listed for the area that keeps them, its province, the national agency and auditors";
             return Err(status::status(Reason::CallerNotYours, message));
-        }
-        if is_known { Ok(()) } else { Err(not_found(message)) }
+        };
+        if is_known { Ok(checked) } else { Err(not_found(message)) }
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::{Answered, QueryCall, invalid_field};
 use crate::health::activity::ACTIVITY_SECONDS;
-use crate::service::authorization::Parties;
+use crate::service::authorization::{Checked, Parties};
 use crate::service::fault_status;
 use crate::service::redaction::{BillParties, Disclosure};
 use ::ledger::state::{InstitutionRecord, Payee, PaymentNo, PaymentRecord, Selection};
@@ -68,7 +68,10 @@ fn parse_optional<T>(text: &str, parse: impl Fn(&str) -> Result<T, wire::BadFiel
 }
 
 impl QueryCall<'_> {
-    pub async fn get_activity(&self, request: pb::GetActivityRequest) -> Answered<pb::GetActivityResponse> {
+    pub async fn get_activity(
+        &self,
+        request: pb::GetActivityRequest,
+    ) -> Answered<Checked<pb::GetActivityResponse>> {
         let filter = Filter {
             institution: parse_optional(&request.institution, |code| {
                 wire::institution_from_proto("institution", code)
@@ -83,11 +86,12 @@ impl QueryCall<'_> {
             if self.viewer.identity().may_monitor() { self.national_figures()? } else { Default::default() };
         let (latest, older) =
             self.latest_payments(&filter, before, MAX_LISTED_PAYMENTS.min(request.latest as usize)).await?;
+        let latest: Checked<Vec<_>> = latest.into_iter().collect();
         if !latest.is_empty() {
             self.note_access(&filter.description());
         }
         let header = Some(self.shared.reply_header(&self.reader()?));
-        Ok(pb::GetActivityResponse { header, latest, older, ..figures })
+        Ok(latest.map(|latest| pb::GetActivityResponse { header, latest, older, ..figures }))
     }
 
     /// The latest payments that the viewer may see, and the oldest one that was searched if there are older
@@ -97,7 +101,7 @@ impl QueryCall<'_> {
         filter: &Filter,
         mut before: PaymentId,
         limit: usize,
-    ) -> Answered<(Vec<pb::Payment>, String)> {
+    ) -> Answered<(Vec<Checked<pb::Payment>>, String)> {
         let mut latest = Vec::new();
         let mut scanned = 0;
         let selection = self.shared.read(|state| self.payments_to_search(state, filter)).await?;
@@ -151,20 +155,24 @@ impl QueryCall<'_> {
 
     /// A payment, if the viewer may see it and it fits a filter. The filter compares only what the viewer sees, so
     /// that a donor cannot find the whole amount by trying.
-    fn matching_payment(&self, state: &State, filter: &Filter, payment: PaymentNo) -> Option<pb::Payment> {
+    fn matching_payment(
+        &self,
+        state: &State,
+        filter: &Filter,
+        payment: PaymentNo,
+    ) -> Option<Checked<pb::Payment>> {
         let record = &state.payments[payment];
         let whole_matches = filter.matches_sums(Some(record.amount), wire::payment_state(record));
         let may_be_partial = !record.legs.is_empty() && !self.viewer.identity().reads_everything();
-        // The parties may have to be read from disk, so they come last.
-        if !filter.matches_occasion(record)
-            || !(whole_matches || may_be_partial)
-            || !self.viewer.may_see(state, payment)
-        {
+        if !filter.matches_occasion(record) || !(whole_matches || may_be_partial) {
             return None;
         }
+        // The parties may have to be read from disk, so they come last.
+        let checked = self.viewer.check(state, payment)?;
+        let details = || checked.map(|payment| self.payment_details(state, payment));
         match BillParties::of_payment(state, payment).disclosure(state, self.viewer) {
-            Disclosure::Whole => whole_matches.then(|| self.payment_details(state, payment)),
-            Disclosure::Parts(_) => Some(self.payment_details(state, payment)).filter(|part| {
+            Disclosure::Whole => whole_matches.then(details),
+            Disclosure::Parts(_) => Some(details()).filter(|part| {
                 filter.matches_sums(wire::amount_from_proto("amount", &part.amount).ok(), part.state())
             }),
         }

@@ -3,7 +3,7 @@
 use super::pagination::{page_rows, read_token, scan_page};
 use super::{Answered, QueryCall, invalid_field};
 use crate::health::audit_log::LookKind;
-use crate::service::authorization::Parties;
+use crate::service::authorization::{Checked, Parties};
 use crate::service::redaction::{BillParties, Disclosure};
 use ::ledger::query::{bills, history};
 use ::ledger::state::{PaymentNo, RefundNo};
@@ -13,7 +13,10 @@ use proto::v1::{self as pb, Side};
 use std::iter::once;
 
 impl QueryCall<'_> {
-    pub async fn list_bills(&self, request: pb::ListBillsRequest) -> Answered<pb::ListBillsResponse> {
+    pub async fn list_bills(
+        &self,
+        request: pb::ListBillsRequest,
+    ) -> Answered<Checked<pb::ListBillsResponse>> {
         let person = wire::person_from_proto("person", &request.person).map_err(invalid_field)?;
         let amount = Some(request.amount.as_str()).filter(|amount| !amount.is_empty());
         let amount = amount
@@ -31,9 +34,10 @@ impl QueryCall<'_> {
         };
         let (state, header) = self.read_state(request.consistency).await?;
         if self.viewer.is_new_user(&state, person) {
-            return Ok(pb::ListBillsResponse { header, ..Default::default() });
+            return Ok(Checked::unrestricted(pb::ListBillsResponse { header, ..Default::default() }));
         }
-        let person = self.find_visible_person(&state, person)?;
+        let checked = self.find_visible_person(&state, person)?;
+        let person = *checked;
 
         let payments = |after, count| match is_donor {
             true => history::aid(&state, person, after).take(count).collect(),
@@ -51,17 +55,17 @@ impl QueryCall<'_> {
         let key = |payment: &PaymentNo| state.payments.key(*payment);
         let (bills, next_page_token) =
             scan_page(&filter, after, page_rows(request.page_size), payments, key, select);
-        Ok(pb::ListBillsResponse { header, bills, next_page_token })
+        Ok(checked.covers(pb::ListBillsResponse { header, bills, next_page_token }))
     }
 
     pub async fn list_lowered_bills(
         &self,
         request: pb::ListLoweredBillsRequest,
-    ) -> Answered<pb::ListLoweredBillsResponse> {
+    ) -> Answered<Checked<pb::ListLoweredBillsResponse>> {
         let filter = format!("the lowered bills of {}", request.month);
         let after = read_token::<Option<_>>(&filter, &request.page_token)?.flatten();
         let (state, header) = self.read_state(request.consistency).await?;
-        let (selection, positions) = self.supervised(&state, &request.month)?;
+        let (checked, selection, positions) = self.supervised(&state, &request.month)?;
         self.note_access(&filter);
 
         let refunds = |after: Option<Position>, count| {
@@ -79,7 +83,7 @@ impl QueryCall<'_> {
         let key = |refund: &RefundNo| state.refunds.key(*refund).0;
         let (lowered, next_page_token) =
             scan_page(&filter, after, page_rows(request.page_size), refunds, key, select);
-        Ok(pb::ListLoweredBillsResponse { header, lowered, next_page_token })
+        Ok(checked.covers(pb::ListLoweredBillsResponse { header, lowered, next_page_token }))
     }
 
     fn lowered_bill(&self, state: &State, recovery: RefundNo, last: PaymentNo) -> pb::LoweredBill {

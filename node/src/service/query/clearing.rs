@@ -2,7 +2,7 @@
 
 use super::pagination::{page_rows, read_token, scan_page};
 use super::{Answered, QueryCall, invalid_field, not_found};
-use crate::service::authorization::Parties;
+use crate::service::authorization::{Checked, Parties};
 use ::ledger::query::{clearing, statistics};
 use ::ledger::{Area, Province};
 use proto::v1 as pb;
@@ -30,26 +30,26 @@ impl PartyFilter {
 /// An optional filter by area.
 pub(super) struct AreaFilter {
     pub area: Option<Area>,
-    /// True if the viewer speaks for that area.
-    pub is_own: bool,
+    /// Set if the viewer speaks for that area.
+    pub own: Option<Checked>,
 }
 
 impl QueryCall<'_> {
     pub(super) fn area_filter(&self, area: &str) -> Answered<AreaFilter> {
         if area.is_empty() {
-            return Ok(AreaFilter { area: None, is_own: false });
+            return Ok(AreaFilter { area: None, own: None });
         }
         let area = wire::area_from_proto("area", area).map_err(invalid_field)?;
-        let is_own = self.viewer.is_party(&*self.reader()?, &Parties::area(area));
-        Ok(AreaFilter { area: Some(area), is_own })
+        let own = self.viewer.check_parties(&*self.reader()?, &Parties::area(area));
+        Ok(AreaFilter { area: Some(area), own })
     }
 
     pub async fn list_obligations(
         &self,
         request: pb::ListObligationsRequest,
-    ) -> Answered<pb::ListObligationsResponse> {
+    ) -> Answered<Checked<pb::ListObligationsResponse>> {
         let month = wire::month_from_proto("month", &request.month).map_err(invalid_field)?;
-        let AreaFilter { area, is_own } = self.area_filter(&request.area)?;
+        let AreaFilter { area, own } = self.area_filter(&request.area)?;
         let parties = PartyFilter {
             area,
             payer: wire::province_if_given("payer_province", &request.payer_province)
@@ -58,9 +58,7 @@ impl QueryCall<'_> {
                 .map_err(invalid_field)?,
             either: None,
         };
-        if !is_own {
-            self.viewer.authorize_area_sums()?;
-        }
+        let checked = own.map_or_else(|| self.viewer.authorize_area_sums(), Ok)?;
         let filter = format!(
             "obligations {} {} {}{}",
             request.month, request.payer_province, request.payee_province, request.area
@@ -75,15 +73,15 @@ impl QueryCall<'_> {
             |row| (row.payer, row.payee, row.usage),
             |row| parties.matches(row.payer, row.payee).then(|| wire::obligation_to_proto(month, row)),
         );
-        Ok(pb::ListObligationsResponse { header, obligations, next_page_token })
+        Ok(checked.covers(pb::ListObligationsResponse { header, obligations, next_page_token }))
     }
 
     pub async fn list_clearing(
         &self,
         request: pb::ListClearingRequest,
-    ) -> Answered<pb::ListClearingResponse> {
+    ) -> Answered<Checked<pb::ListClearingResponse>> {
         let month = wire::month_from_proto("month", &request.month).map_err(invalid_field)?;
-        let AreaFilter { area, is_own } = self.area_filter(&request.area)?;
+        let AreaFilter { area, own } = self.area_filter(&request.area)?;
         let parties = PartyFilter {
             area,
             payer: wire::province_if_given("payer_province", &request.payer_province)
@@ -92,9 +90,7 @@ impl QueryCall<'_> {
                 .map_err(invalid_field)?,
             either: wire::province_if_given("province", &request.province).map_err(invalid_field)?,
         };
-        if !is_own {
-            self.viewer.authorize_area_sums()?;
-        }
+        let checked = own.map_or_else(|| self.viewer.authorize_area_sums(), Ok)?;
         let pb::ListClearingRequest { payer_province, payee_province, province, .. } = &request;
         let filter = format!(
             "clearing {} {payer_province} {payee_province} {province}{}",
@@ -113,40 +109,40 @@ impl QueryCall<'_> {
             |row| (row.payer, row.payee),
             |row| parties.matches(row.payer, row.payee).then(|| wire::line_to_proto(month, row)),
         );
-        Ok(pb::ListClearingResponse { header, lines, next_page_token })
+        Ok(checked.covers(pb::ListClearingResponse { header, lines, next_page_token }))
     }
 
     pub async fn list_province_clearing(
         &self,
         request: pb::ListProvinceClearingRequest,
-    ) -> Answered<pb::ListProvinceClearingResponse> {
+    ) -> Answered<Checked<pb::ListProvinceClearingResponse>> {
         let month = wire::month_from_proto("month", &request.month).map_err(invalid_field)?;
-        self.viewer.authorize_area_sums()?;
+        let checked = self.viewer.authorize_area_sums()?;
         let (reader, header) = self.read_state(request.consistency).await?;
         let lines = clearing::province_lines(&reader, month);
-        Ok(pb::ListProvinceClearingResponse {
+        Ok(checked.covers(pb::ListProvinceClearingResponse {
             header,
             lines: lines.into_iter().map(wire::province_line_to_proto).collect(),
-        })
+        }))
     }
 
     pub async fn list_positions(
         &self,
         request: pb::ListPositionsRequest,
-    ) -> Answered<pb::ListPositionsResponse> {
+    ) -> Answered<Checked<pb::ListPositionsResponse>> {
         let month = wire::month_from_proto("month", &request.month).map_err(invalid_field)?;
         let (reader, header) = self.read_state(request.consistency).await?;
         let found = clearing::positions(&reader, month);
-        Ok(pb::ListPositionsResponse {
+        Ok(Checked::unrestricted(pb::ListPositionsResponse {
             header,
             closed_at: found.closed.map(wire::stamp_to_proto),
             positions: found.provinces.iter().map(wire::position_to_proto).collect(),
-        })
+        }))
     }
 
-    pub async fn get_fund(&self, request: pb::GetFundRequest) -> Answered<pb::GetFundResponse> {
+    pub async fn get_fund(&self, request: pb::GetFundRequest) -> Answered<Checked<pb::GetFundResponse>> {
         let province = wire::province_from_proto("province", &request.province).map_err(invalid_field)?;
-        self.viewer.authorize_provinces(&*self.reader()?, &[Some(province)])?;
+        let checked = self.viewer.authorize_provinces(&*self.reader()?, &[Some(province)])?;
         let month = match request.month.as_str() {
             "" => None,
             month => Some(wire::month_from_proto("month", month).map_err(invalid_field)?),
@@ -157,25 +153,28 @@ impl QueryCall<'_> {
         let usage = clearing::fund_usage(&reader, month, province);
         let recommended = clearing::recommended_fund(&reader, province);
         let fund = wire::fund_to_proto(province, month, &usage, &recommended);
-        Ok(pb::GetFundResponse { header, fund: Some(fund) })
+        Ok(checked.covers(pb::GetFundResponse { header, fund: Some(fund) }))
     }
 
     pub async fn get_statistics(
         &self,
         request: pb::GetStatisticsRequest,
-    ) -> Answered<pb::GetStatisticsResponse> {
+    ) -> Answered<Checked<pb::GetStatisticsResponse>> {
         let until = wire::month_from_proto("until", &request.until).map_err(invalid_field)?;
         let (reader, header) = self.read_state(request.consistency).await?;
         let statistics = Some(wire::statistics_to_proto(&statistics::report(&reader, until)));
-        Ok(pb::GetStatisticsResponse { header, statistics })
+        Ok(Checked::unrestricted(pb::GetStatisticsResponse { header, statistics }))
     }
 
-    pub async fn get_period(&self, request: pb::GetPeriodRequest) -> Answered<pb::GetPeriodResponse> {
+    pub async fn get_period(
+        &self,
+        request: pb::GetPeriodRequest,
+    ) -> Answered<Checked<pb::GetPeriodResponse>> {
         let month = wire::month_from_proto("month", &request.month).map_err(invalid_field)?;
         let (reader, header) = self.read_state(request.consistency).await?;
         let record = reader.periods.get(month);
         let record = record.ok_or_else(|| not_found("the month is neither closed nor being closed"))?;
         let period = Some(wire::period_to_proto(month, record));
-        Ok(pb::GetPeriodResponse { header, period })
+        Ok(Checked::unrestricted(pb::GetPeriodResponse { header, period }))
     }
 }

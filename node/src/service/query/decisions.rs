@@ -5,7 +5,7 @@
 
 use super::pagination::{make_token, page_rows, read_token};
 use super::{Answered, QueryCall, invalid_field, not_found};
-use crate::service::authorization::{Viewer, Visible};
+use crate::service::authorization::{Checked, Viewer, Visible};
 use crate::service::feed::{Decision, map_decisions};
 use crate::service::{fault_status, task_status};
 use ::ledger::state::SubmissionNo;
@@ -66,9 +66,12 @@ impl Found {
 }
 
 impl QueryCall<'_> {
-    pub async fn get_decision(&self, request: pb::GetDecisionRequest) -> Answered<pb::GetDecisionResponse> {
+    pub async fn get_decision(
+        &self,
+        request: pb::GetDecisionRequest,
+    ) -> Answered<Checked<pb::GetDecisionResponse>> {
         let position = wire::position_from_proto("decision", &request.decision).map_err(invalid_field)?;
-        self.authorize_senders()?;
+        let checked = self.authorize_senders("")?;
         let (found, header) = {
             let (state, header) = self.read_state(request.consistency).await?;
             let submission = state.find_submission(position).ok_or_else(|| not_found(NOT_SHOWN))?;
@@ -78,20 +81,18 @@ impl QueryCall<'_> {
         let decision = self.complete(BTreeMap::from([(position, found)])).await?.pop();
         let decision = decision.ok_or_else(|| not_found(NOT_SHOWN))?;
         self.note_access(&format!("the sender of {position}"));
-        Ok(pb::GetDecisionResponse { header, decision: Some(decision) })
+        Ok(checked.covers(pb::GetDecisionResponse { header, decision: Some(decision) }))
     }
 
     pub async fn list_decisions(
         &self,
         request: pb::ListDecisionsRequest,
-    ) -> Answered<pb::ListDecisionsResponse> {
+    ) -> Answered<Checked<pb::ListDecisionsResponse>> {
         let key = sender_key(&request)?;
         let filter = format!("decisions {key:?}");
         let token = &request.page_token;
         let limit = page_rows(request.page_size);
-        if !self.viewer.identity().is_gateway_named(&request.name) {
-            self.authorize_senders()?;
-        }
+        let checked = self.authorize_senders(&request.name)?;
         let (found, next_page_token, header) = {
             let (state, header) = self.read_state(request.consistency).await?;
             let (found, next) = if let Ok(Name::Job(Job::Staff { office, person })) = request.name.parse() {
@@ -114,17 +115,16 @@ impl QueryCall<'_> {
                 matches!(decision.outcome(), pb::Outcome::Refused | pb::Outcome::Unspecified)
             });
         }
-        Ok(pb::ListDecisionsResponse { header, decisions, next_page_token })
+        Ok(checked.covers(pb::ListDecisionsResponse { header, decisions, next_page_token }))
     }
 
-    fn authorize_senders(&self) -> Answered<()> {
-        if self.viewer.identity().sees_senders() {
-            return Ok(());
-        }
-        Err(status::status(
-            Reason::CallerNotYours,
-            "senders are shown to agencies and auditors, and a platform lists only its own name",
-        ))
+    fn authorize_senders(&self, of_name: &str) -> Answered<Checked> {
+        self.viewer.check_supervisor(of_name).ok_or_else(|| {
+            status::status(
+                Reason::CallerNotYours,
+                "senders are shown to agencies and auditors, and a platform lists only its own name",
+            )
+        })
     }
 
     /// Merges the decisions under a clerk's name with those of her office that name her login.

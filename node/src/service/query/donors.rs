@@ -1,5 +1,6 @@
 //! The query with which a province learns from its own node that a patient has no donors.
 
+use crate::service::authorization::Checked;
 use super::{Answered, QueryCall, invalid_field};
 use crate::health::audit_log::LookKind;
 use crate::service::person_key;
@@ -7,7 +8,7 @@ use ::ledger::query::history::payments;
 use proto::v1 as pb;
 
 impl QueryCall<'_> {
-    pub async fn check_donors(&self, request: pb::CheckDonorsRequest) -> Answered<pb::CheckDonorsResponse> {
+    pub async fn check_donors(&self, request: pb::CheckDonorsRequest) -> Answered<Checked<pb::CheckDonorsResponse>> {
         let id = wire::person_from_proto("person", &request.person).map_err(invalid_field)?;
         let (state, header) = self.read_state(Some(self.shared.caught_up())).await?;
         let mut response = pb::CheckDonorsResponse { header, has_no_donors: true, ..Default::default() };
@@ -40,7 +41,7 @@ impl QueryCall<'_> {
                 self.count_stale_answer();
             }
         }
-        Ok(response)
+        Ok(Checked::unrestricted(response))
     }
 
     fn count_stale_answer(&self) {

@@ -6,7 +6,7 @@
 use super::{Answered, QueryCall};
 use crate::health::audit_log::LookKind;
 use crate::propose::screening::MEETS_BUG;
-use crate::service::authorization::{Visible, authorize_transaction};
+use crate::service::authorization::{Checked, Visible, authorize_transaction};
 use crate::service::{fault_status, parse_client_transaction};
 use ::ledger::state::PersonNo;
 use ::ledger::{Answer, Caller, Event, Institution, Outcome, Position, Refusal, State};
@@ -20,7 +20,7 @@ use wire::json::JsonCodec;
 static TRANSACTION: LazyLock<JsonCodec> = LazyLock::new(|| JsonCodec::of("Transaction"));
 
 impl QueryCall<'_> {
-    pub async fn forecast(&self, request: pb::ForecastRequest) -> Answered<pb::ForecastResponse> {
+    pub async fn forecast(&self, request: pb::ForecastRequest) -> Answered<Checked<pb::ForecastResponse>> {
         let mut message =
             request.transaction.ok_or_else(|| status::bad_field("transaction", "is missing"))?;
         let now = self.shared.consensus.now().await;
@@ -29,7 +29,7 @@ impl QueryCall<'_> {
         }
         let transaction = parse_client_transaction(&message)
             .map_err(|error| status::bad_field(&format!("transaction.{}", error.field), &error.problem))?;
-        authorize_transaction(self.shared, self.viewer.identity(), &transaction).await?;
+        let checked = authorize_transaction(self.shared, self.viewer.identity(), &transaction).await?;
         self.wait_until_fresh(request.consistency.as_ref()).await?;
         let outcome = self.shared.state.dry_run(self.attempt, now, &transaction).map_err(fault_status)?;
         let outcome = outcome.ok_or_else(|| status::bad_field("transaction.call", MEETS_BUG))?;
@@ -58,7 +58,7 @@ impl QueryCall<'_> {
         // A forecast has no position in the log.
         let answer = Answer::new(Position { index: 0, offset: 0 }, outcome);
         let result = wire::answer_to_proto(transaction.request, &answer);
-        Ok(pb::ForecastResponse { header: Some(self.shared.reply_header(&reader)), result: Some(result) })
+        Ok(checked.covers(pb::ForecastResponse { header: Some(self.shared.reply_header(&reader)), result: Some(result) }))
     }
 
     /// A patient pays cash after such a dry run, and nothing of it reaches the journal.

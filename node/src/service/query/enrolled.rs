@@ -1,6 +1,7 @@
 //! The query for those of many persons who are enrolled. An export has millions who take no part.
 
 use super::{Answered, QueryCall, invalid_field};
+use crate::service::authorization::Checked;
 use ::ledger::State;
 use ::ledger::rules::insurer::{Present, Standing, gap_end};
 use proto::status;
@@ -16,7 +17,7 @@ impl QueryCall<'_> {
     pub async fn find_enrolled(
         &self,
         request: pb::FindEnrolledRequest,
-    ) -> Answered<pb::FindEnrolledResponse> {
+    ) -> Answered<Checked<pb::FindEnrolledResponse>> {
         if request.persons.len() > MAX_PERSONS {
             return Err(status::bad_field("persons", "has more than 1000 persons"));
         }
@@ -29,7 +30,7 @@ impl QueryCall<'_> {
             tokio::task::yield_now().await;
         }
         self.note_access(&format!("whether {} persons are enrolled", request.persons.len()));
-        Ok(pb::FindEnrolledResponse { header, enrolled })
+        Ok(Checked::unrestricted(pb::FindEnrolledResponse { header, enrolled }))
     }
 
     fn enrolled(&self, state: &State, id: &str) -> Answered<Option<pb::Enrolled>> {

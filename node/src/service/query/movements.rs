@@ -3,7 +3,7 @@
 use super::clearing::AreaFilter;
 use super::pagination::{make_token, page_rows, read_token};
 use super::{Answered, QueryCall, invalid_field};
-use crate::service::authorization::Parties;
+use crate::service::authorization::{Checked, Parties};
 use ::ledger::query::movements::{Movement, MovementKind, MovementPage, PageLimits, Sources, page_of};
 use ::ledger::state::Selection;
 use ::ledger::{Month, Position};
@@ -18,13 +18,12 @@ impl QueryCall<'_> {
     pub async fn list_movements(
         &self,
         request: pb::ListMovementsRequest,
-    ) -> Answered<pb::ListMovementsResponse> {
+    ) -> Answered<Checked<pb::ListMovementsResponse>> {
         let month = wire::month_from_proto("month", &request.month).map_err(invalid_field)?;
         let province = wire::province_if_given("province", &request.province).map_err(invalid_field)?;
-        let AreaFilter { area, is_own } = self.area_filter(&request.area)?;
-        if !is_own {
-            self.viewer.authorize_provinces(&*self.reader()?, &[province])?;
-        }
+        let AreaFilter { area, own } = self.area_filter(&request.area)?;
+        let checked =
+            own.map_or_else(|| self.viewer.authorize_provinces(&*self.reader()?, &[province]), Ok)?;
         let province = province.or(area.map(|area| area.province()));
         let filter = format!("movements {} {}{}", request.month, request.province, request.area);
         // The next page begins after a transaction, of whatever kind.
@@ -65,12 +64,12 @@ impl QueryCall<'_> {
         found.rows.retain(|row| !request.recoveries || row.file.is_some());
         let next = found.next.filter(|next| next.index <= header.index);
         let next_page_token = next.map(|next| make_token(&filter, &next));
-        Ok(pb::ListMovementsResponse {
+        Ok(checked.covers(pb::ListMovementsResponse {
             header: Some(header),
             with_local: request.with_local,
             movements: found.rows.iter().map(wire::movement_to_proto).collect(),
             next_page_token: next_page_token.unwrap_or_default(),
-        })
+        }))
     }
 
     /// Fills a page in several steps, so that entries can be applied in between.

@@ -2,12 +2,12 @@
 
 use super::{Answered, QueryCall, invalid_field, not_found};
 use crate::health::audit_log::LookKind;
-use crate::service::authorization::Parties;
+use crate::service::authorization::{Checked, Parties};
 use crate::service::redaction::{BillParties, Disclosure};
 use ::ledger::query::sources::{self, Obstacle};
 use ::ledger::query::{bill, bills, catch_up, history, movements};
 use ::ledger::state::{Issuer, PaymentNo, RefundNo, Spent};
-use ::ledger::{Caller, Fen, Institution, Reference, State};
+use ::ledger::{Fen, Institution, Reference, State};
 use proto::status;
 use proto::v1::{self as pb, Reason};
 use std::collections::BTreeSet;
@@ -17,38 +17,46 @@ use std::iter::once;
 const MAX_REFUNDS: usize = 1_000;
 
 impl QueryCall<'_> {
-    pub async fn get_payment(&self, request: pb::GetPaymentRequest) -> Answered<pb::GetPaymentResponse> {
+    pub async fn get_payment(
+        &self,
+        request: pb::GetPaymentRequest,
+    ) -> Answered<Checked<pb::GetPaymentResponse>> {
         let id = wire::payment_from_proto("payment", &request.payment).map_err(invalid_field)?;
         let (state, header) = self.read_state(request.consistency).await?;
-        let payment = state.payments.find(id).filter(|payment| self.viewer.may_see(&state, *payment));
-        let payment = payment
+        let checked = state.payments.find(id).and_then(|payment| self.viewer.check(&state, payment));
+        let checked = checked
             .ok_or_else(|| not_found("there is no such settlement, or this certificate may not see it"))?;
-        let payment = self.payment_details(&state, payment);
+        let payment = self.payment_details(&state, *checked);
         self.note_payment(&payment);
-        Ok(pb::GetPaymentResponse { header, payment: Some(payment) })
+        Ok(checked.covers(pb::GetPaymentResponse { header, payment: Some(payment) }))
     }
 
-    pub async fn get_hold(&self, request: pb::GetHoldRequest) -> Answered<pb::GetHoldResponse> {
+    pub async fn get_hold(&self, request: pb::GetHoldRequest) -> Answered<Checked<pb::GetHoldResponse>> {
         let id = wire::hold_from_proto("hold", &request.hold).map_err(invalid_field)?;
         let (state, header) = self.read_state(request.consistency).await?;
-        let hold = state.holds.find(id).filter(|hold| self.viewer.may_see(&state, *hold));
-        let hold =
-            hold.ok_or_else(|| not_found("there is no such hold, or this certificate may not see it"))?;
+        let checked = state.holds.find(id).and_then(|hold| self.viewer.check(&state, hold));
+        let checked =
+            checked.ok_or_else(|| not_found("there is no such hold, or this certificate may not see it"))?;
+        let hold = *checked;
         let hold = match BillParties::of_hold(&state, hold).disclosure(&state, self.viewer) {
             Disclosure::Whole => wire::hold_to_proto(&state, hold),
             Disclosure::Parts(parts) => parts.hold(&state, hold),
         };
         let persons = once(&hold.beneficiary).chain(hold.legs.iter().map(|leg| &leg.donor));
         self.note_persons_in(LookKind::Payment, persons.cloned(), &format!("hold {}", hold.hold));
-        Ok(pb::GetHoldResponse { header, hold: Some(hold) })
+        Ok(checked.covers(pb::GetHoldResponse { header, hold: Some(hold) }))
     }
 
-    pub async fn get_refund(&self, request: pb::GetRefundRequest) -> Answered<pb::GetRefundResponse> {
+    pub async fn get_refund(
+        &self,
+        request: pb::GetRefundRequest,
+    ) -> Answered<Checked<pb::GetRefundResponse>> {
         let id = wire::refund_from_proto("refund", &request.refund).map_err(invalid_field)?;
         let (state, header) = self.read_state(request.consistency).await?;
         let absent = || not_found("there is no such refund, or this certificate may not see it");
-        let refund = state.refunds.find(id).filter(|refund| self.viewer.may_see(&state, *refund));
-        let refund = refund.ok_or_else(absent)?;
+        let checked = state.refunds.find(id).and_then(|refund| self.viewer.check(&state, refund));
+        let checked = checked.ok_or_else(absent)?;
+        let refund = *checked;
         let payment = state.refunds[refund].payment;
         let whole = wire::payment_to_proto(&state, payment);
         let (refund, payment) = match BillParties::of_payment(&state, payment).disclosure(&state, self.viewer)
@@ -59,7 +67,7 @@ impl QueryCall<'_> {
             }
         };
         self.note_payment(&payment);
-        Ok(pb::GetRefundResponse { header, refund: Some(refund) })
+        Ok(checked.covers(pb::GetRefundResponse { header, refund: Some(refund) }))
     }
 
     /// Notes a look at the persons whom a payment shows.
@@ -70,7 +78,10 @@ impl QueryCall<'_> {
 
     /// Returns an institution's payments with a reference that the viewer may see, the newest first. Those of the codes
     /// that it has succeeded follow (rule `institution-successor`).
-    pub async fn find_payment(&self, request: pb::FindPaymentRequest) -> Answered<pb::FindPaymentResponse> {
+    pub async fn find_payment(
+        &self,
+        request: pb::FindPaymentRequest,
+    ) -> Answered<Checked<pb::FindPaymentResponse>> {
         let institution =
             wire::institution_from_proto("institution", &request.institution).map_err(invalid_field)?;
         let reference = wire::reference_from_proto("reference", &request.reference).map_err(invalid_field)?;
@@ -80,8 +91,9 @@ impl QueryCall<'_> {
         let record = record.ok_or_else(|| not_found("the institution is not registered"))?;
         let codes = once(institution).chain(record.predecessors().iter().copied());
         let payments = codes.flat_map(|code| indexed_payments(&state, code, reference).into_iter().rev());
-        let visible = payments.filter(|payment| self.may_see_invoice(&state, *payment));
-        let payments: Vec<_> = visible.map(|payment| self.payment_details(&state, payment)).collect();
+        let visible = payments.filter_map(|payment| self.check_invoice(&state, payment));
+        let payments: Checked<Vec<_>> =
+            visible.map(|payment| payment.map(|payment| self.payment_details(&state, payment))).collect();
         payments.iter().for_each(|payment| self.note_payment(payment));
         let restore = self.shared.restore.get(&state);
         let lost_after = restore.map(|restore| wire::stamp_to_proto(restore.lost_after));
@@ -89,11 +101,17 @@ impl QueryCall<'_> {
         let may_be_lost = is_party && catch_up::may_be_lost(&state, restore, institution, reference);
         let is_revised =
             is_party && state.revisions.get((Issuer::Institution(institution), reference)).is_some();
-        Ok(pb::FindPaymentResponse { header, payments, lost_after, is_revised, may_be_lost })
+        Ok(payments.map(|payments| pb::FindPaymentResponse {
+            header,
+            payments,
+            lost_after,
+            is_revised,
+            may_be_lost,
+        }))
     }
 
     /// Returns a bill to those who read for its issuer, or see all of its payments whole.
-    pub async fn get_bill(&self, request: pb::GetBillRequest) -> Answered<pb::GetBillResponse> {
+    pub async fn get_bill(&self, request: pb::GetBillRequest) -> Answered<Checked<pb::GetBillResponse>> {
         let issuer = match request.issuer.len() {
             2 => wire::province_from_proto("issuer", &request.issuer).map(Issuer::Insurers),
             _ => wire::institution_from_proto("issuer", &request.issuer).map(Issuer::Institution),
@@ -101,29 +119,22 @@ impl QueryCall<'_> {
         let issuer = issuer.map_err(invalid_field)?;
         let number = wire::reference_from_proto("bill", &request.bill).map_err(invalid_field)?;
         let (state, header) = self.read_state(request.consistency).await?;
-        let is_own = match issuer {
-            Issuer::Institution(code) => self.viewer.is_party(&state, &Parties::institution(code)),
-            Issuer::Insurers(province) => {
-                self.viewer.identity().is_gateway_of(province)
-                    || self.viewer.reads_for(&state, &Caller::Province(province))
-            }
-        };
         let found = bill::find(&state, issuer, number);
-        let sees_whole = |payment: &PaymentNo| {
-            self.viewer.may_see(&state, *payment)
-                && matches!(
-                    BillParties::of_payment(&state, *payment).disclosure(&state, self.viewer),
-                    Disclosure::Whole
-                )
+        let check_whole = |payment: &PaymentNo| {
+            let disclosure = || BillParties::of_payment(&state, *payment).disclosure(&state, self.viewer);
+            self.viewer.check(&state, *payment).filter(|_| matches!(disclosure(), Disclosure::Whole))
         };
-        let is_patients =
-            |bill: &bill::Bill| !bill.payments.is_empty() && bill.payments.iter().all(sees_whole);
-        if !is_own && !found.as_ref().is_some_and(is_patients) {
+        let check_patient = || {
+            let payments: Checked<Vec<_>> =
+                found.as_ref()?.payments.iter().map(check_whole).collect::<Option<_>>()?;
+            (!payments.is_empty()).then(|| payments.covers(()))
+        };
+        let Some(checked) = self.viewer.check_issuer(&state, issuer).or_else(check_patient) else {
             return Err(status::status(
                 Reason::CallerNotYours,
                 "a bill is shown to those who read for its issuer",
             ));
-        }
+        };
         let found =
             found.ok_or_else(|| not_found("no revision or payment of this bill has been accepted"))?;
         let payments: Vec<_> =
@@ -145,17 +156,17 @@ impl QueryCall<'_> {
             ),
             changes: bill::changes(&state, &found.payments).into_iter().map(change_to_proto).collect(),
         };
-        Ok(pb::GetBillResponse { header, bill: Some(bill) })
+        Ok(checked.covers(pb::GetBillResponse { header, bill: Some(bill) }))
     }
 
-    /// True if the viewer may know a payment's reference and the number of its bill. Others must not find them by
-    /// trying.
-    fn may_see_invoice(&self, state: &State, payment: PaymentNo) -> bool {
-        self.viewer.may_see(state, payment)
-            && match BillParties::of_payment(state, payment).disclosure(state, self.viewer) {
+    /// Returns a payment if the viewer may know its reference and the number of its bill. Others must not find them by trying.
+    fn check_invoice(&self, state: &State, payment: PaymentNo) -> Option<Checked<PaymentNo>> {
+        self.viewer.check(state, payment).filter(|_| {
+            match BillParties::of_payment(state, payment).disclosure(state, self.viewer) {
                 Disclosure::Whole => true,
                 Disclosure::Parts(parts) => parts.has_invoice(),
             }
+        })
     }
 
     /// What the viewer sees of a payment, with the reasons for its cash, its refunds, and its shares in the clearing.

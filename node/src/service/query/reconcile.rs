@@ -3,12 +3,13 @@
 
 use super::{Answered, QueryCall, invalid_field, not_found};
 use crate::listener::Origin;
-use crate::service::authorization::Parties;
+use crate::service::authorization::{Checked, Parties};
 use crate::service::long_answer::{self, AnswerSender, Kind};
 use crate::service::shared::Shared;
 use crate::service::task_status;
 use ::ledger::query::reconcile::{DayPage, ReconcileRow, Reconciler, Totals, debts, page};
-use ::ledger::{Caller, Day, Position, Stamp};
+use ::ledger::state::Issuer;
+use ::ledger::{Day, Position, Stamp};
 use proto::status;
 use proto::v1::{self as pb, Reason, reconcile_request};
 use state::miss::retry_blocking;
@@ -36,7 +37,7 @@ impl QueryCall<'_> {
     pub async fn reconcile(
         &self,
         request: pb::ReconcileRequest,
-    ) -> Answered<BoxStream<pb::ReconcileResponse>> {
+    ) -> Answered<Checked<BoxStream<pb::ReconcileResponse>>> {
         let who = match &request.who {
             Some(reconcile_request::Who::Institution(code)) => Reconciler::Institution(
                 wire::institution_from_proto("institution", code).map_err(invalid_field)?,
@@ -52,7 +53,7 @@ impl QueryCall<'_> {
         let day = wire::day_from_proto("day", &request.day).map_err(invalid_field)?;
         self.wait_until_fresh(request.consistency.as_ref()).await?;
         let query = ReconcileQuery { who, day, totals_only: request.totals_only };
-        self.check_query(who, day)?;
+        let checked = self.check_query(who, day)?;
         if !request.totals_only {
             self.note_access(&match who {
                 Reconciler::Institution(code) => {
@@ -64,42 +65,43 @@ impl QueryCall<'_> {
         }
         let shared = self.shared.clone();
         let origin = self.viewer.origin;
-        long_answer::open(&self.shared.limits.answers, origin, Kind::Reconciliation, async move |sender| {
-            send_rows(&shared, origin, query, &sender).await
-        })
+        let rows = long_answer::open(
+            &self.shared.limits.answers,
+            origin,
+            Kind::Reconciliation,
+            async move |sender| send_rows(&shared, origin, query, &sender).await,
+        )?;
+        Ok(checked.covers(rows))
     }
 
     /// Refuses unknown codes and future dates, because an empty result would hide a typing error.
-    fn check_query(&self, who: Reconciler, day: Day) -> Result<(), Status> {
+    fn check_query(&self, who: Reconciler, day: Day) -> Result<Checked, Status> {
         let reader = self.reader()?;
-        let (is_known, is_party, message) = match who {
+        let (is_known, checked, message) = match who {
             Reconciler::Institution(code) => {
                 let is_known = reader.institutions.find(code).is_some();
                 (
                     is_known,
-                    self.viewer.is_party(&reader, &Parties::institution(code)),
+                    self.viewer.check_parties(&reader, &Parties::institution(code)),
                     "the institution is not registered, or this certificate may not see its payments",
                 )
             }
             Reconciler::Area(area) => (
                 reader.areas.get(area).is_some(),
-                self.viewer.is_party(&reader, &Parties::area(area)),
+                self.viewer.check_parties(&reader, &Parties::area(area)),
                 "the area is not registered, or this certificate may not see its payments",
             ),
             Reconciler::Province(province) => (
                 reader.provinces.get(province).is_some(),
-                self.viewer.reads_for(&reader, &Caller::Province(province))
-                    || self.viewer.identity().is_gateway_of(province),
+                self.viewer.check_issuer(&reader, Issuer::Insurers(province)),
                 "the area is not registered, or this certificate may not see its payments",
             ),
         };
-        if !is_known || !is_party {
-            return Err(not_found(message));
-        }
+        let checked = checked.filter(|_| is_known).ok_or_else(|| not_found(message))?;
         if reader.time().max(self.shared.clock.now()) < day.start() {
             return Err(status::bad_field("day", "is in the future"));
         }
-        Ok(())
+        Ok(checked)
     }
 }
 

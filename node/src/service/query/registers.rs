@@ -2,7 +2,7 @@
 
 use super::pagination::{page_rows, read_token, truncate_page};
 use super::{Answered, QueryCall, invalid_field, not_found};
-use crate::service::authorization::Parties;
+use crate::service::authorization::{Checked, Parties};
 use ledger::Caller;
 use ledger::query::catch_up;
 use proto::v1 as pb;
@@ -15,7 +15,7 @@ impl QueryCall<'_> {
     pub async fn list_institutions(
         &self,
         request: pb::ListInstitutionsRequest,
-    ) -> Answered<pb::ListInstitutionsResponse> {
+    ) -> Answered<Checked<pb::ListInstitutionsResponse>> {
         let province = wire::province_from_proto("province", &request.province).map_err(invalid_field)?;
         let filter = format!("institutions {province}");
         let after = read_token::<Option<usize>>(&filter, &request.page_token)?.flatten();
@@ -25,23 +25,26 @@ impl QueryCall<'_> {
         let found = reader.institutions_of(province, first).take(limit + 1).collect();
         let (found, next_page_token) = truncate_page(found, limit, &filter, |last| Some(last.row_id()));
         let institutions = overlap(found, |number| wire::institution_to_proto(&reader, number));
-        Ok(pb::ListInstitutionsResponse { header, institutions, next_page_token })
+        Ok(Checked::unrestricted(pb::ListInstitutionsResponse { header, institutions, next_page_token }))
     }
 
-    pub async fn get_policy(&self, request: pb::GetPolicyRequest) -> Answered<pb::GetPolicyResponse> {
+    pub async fn get_policy(
+        &self,
+        request: pb::GetPolicyRequest,
+    ) -> Answered<Checked<pb::GetPolicyResponse>> {
         let (reader, header) = self.read_state(request.consistency).await?;
         if reader.ledger.is_none() {
             return Err(not_found("the ledger has not begun"));
         }
         let policy = Some(wire::policy_to_proto(&reader.policy));
         let versions = wire::policies_to_proto(&reader.policies);
-        Ok(pb::GetPolicyResponse { header, policy, versions })
+        Ok(Checked::unrestricted(pb::GetPolicyResponse { header, policy, versions }))
     }
 
     pub async fn get_person_keys(
         &self,
         request: pb::GetPersonKeysRequest,
-    ) -> Answered<pb::GetPersonKeysResponse> {
+    ) -> Answered<Checked<pb::GetPersonKeysResponse>> {
         let (reader, header) = self.read_state(request.consistency).await?;
         if reader.ledger.is_none() {
             return Err(not_found("the ledger has not begun"));
@@ -51,10 +54,13 @@ impl QueryCall<'_> {
             fingerprints: fingerprints.map(|key| wire::format_fingerprint(*key)).collect(),
             is_required: reader.rule_level() >= ledger::level::PERSON_KEYS,
         };
-        Ok(pb::GetPersonKeysResponse { header, keys: Some(keys) })
+        Ok(Checked::unrestricted(pb::GetPersonKeysResponse { header, keys: Some(keys) }))
     }
 
-    pub async fn get_restore(&self, request: pb::GetRestoreRequest) -> Answered<pb::GetRestoreResponse> {
+    pub async fn get_restore(
+        &self,
+        request: pb::GetRestoreRequest,
+    ) -> Answered<Checked<pb::GetRestoreResponse>> {
         let (reader, header) = self.read_state(request.consistency).await?;
         if reader.ledger.is_none() {
             return Err(not_found("the ledger has not begun"));
@@ -99,27 +105,33 @@ impl QueryCall<'_> {
                 checklist: province.and_then(|code| restore.checklist(&reader, code)).map(checklist_to_proto),
             }
         });
-        Ok(pb::GetRestoreResponse { header, restore })
+        Ok(Checked::unrestricted(pb::GetRestoreResponse { header, restore }))
     }
 
-    pub async fn get_province(&self, request: pb::GetProvinceRequest) -> Answered<pb::GetProvinceResponse> {
+    pub async fn get_province(
+        &self,
+        request: pb::GetProvinceRequest,
+    ) -> Answered<Checked<pb::GetProvinceResponse>> {
         let province = wire::province_from_proto("province", &request.province).map_err(invalid_field)?;
         let (reader, header) = self.read_state(request.consistency).await?;
         let record = reader.provinces.get(province);
         let record = record.ok_or_else(|| not_found("the province is not registered"))?;
         let province = Some(wire::province_to_proto(&reader, province, record));
-        Ok(pb::GetProvinceResponse { header, province })
+        Ok(Checked::unrestricted(pb::GetProvinceResponse { header, province }))
     }
 
-    pub async fn get_area(&self, request: pb::GetAreaRequest) -> Answered<pb::GetAreaResponse> {
+    pub async fn get_area(&self, request: pb::GetAreaRequest) -> Answered<Checked<pb::GetAreaResponse>> {
         let area = wire::area_from_proto("area", &request.area).map_err(invalid_field)?;
         let (reader, header) = self.read_state(request.consistency).await?;
         let record = reader.areas.get(area).ok_or_else(|| not_found("the area is not registered"))?;
         let area = Some(wire::area_to_proto(area, record, reader.mergers.get(area), reader.time()));
-        Ok(pb::GetAreaResponse { header, area })
+        Ok(Checked::unrestricted(pb::GetAreaResponse { header, area }))
     }
 
-    pub async fn get_tariff(&self, request: pb::GetTariffRequest) -> Answered<pb::GetTariffResponse> {
+    pub async fn get_tariff(
+        &self,
+        request: pb::GetTariffRequest,
+    ) -> Answered<Checked<pb::GetTariffResponse>> {
         let area = wire::area_from_proto("area", &request.area).map_err(invalid_field)?;
         let premium = wire::premium_from_proto("premium", request.premium).map_err(invalid_field)?;
         let year = wire::year_from_proto("year", request.year).map_err(invalid_field)?;
@@ -130,16 +142,19 @@ impl QueryCall<'_> {
             Some(record) => wire::tariffs_to_proto(record, reader.time()),
             None => (None, Vec::new()),
         };
-        Ok(pb::GetTariffResponse { header, current, versions })
+        Ok(Checked::unrestricted(pb::GetTariffResponse { header, current, versions }))
     }
 
-    pub async fn get_calendar(&self, request: pb::GetCalendarRequest) -> Answered<pb::GetCalendarResponse> {
+    pub async fn get_calendar(
+        &self,
+        request: pb::GetCalendarRequest,
+    ) -> Answered<Checked<pb::GetCalendarResponse>> {
         let year = wire::year_from_proto("year", request.year).map_err(invalid_field)?;
         let (reader, header) = self.read_state(request.consistency).await?;
         let unset = "no calendar of this year is set: Monday to Friday are working days";
         let record = reader.calendars.get(year).ok_or_else(|| not_found(unset))?;
         let calendar = Some(wire::calendar_to_proto(year, record));
-        Ok(pb::GetCalendarResponse { header, calendar })
+        Ok(Checked::unrestricted(pb::GetCalendarResponse { header, calendar }))
     }
 }
 

@@ -2,6 +2,7 @@
 
 use super::pagination::{make_token, page_rows, read_token, truncate_page};
 use super::{Answered, NO_SUCH_PERSON, QueryCall, invalid_field, not_found};
+use crate::service::authorization::Checked;
 use ::ledger::query::history::{ended_as_beneficiary, ended_as_donor};
 use ::ledger::query::relations::{given, money, proposed};
 use ::ledger::state::{CaseState, PersonNo, RelationNo, State};
@@ -32,23 +33,30 @@ struct Listed {
 }
 
 impl QueryCall<'_> {
-    pub async fn get_relation(&self, request: pb::GetRelationRequest) -> Answered<pb::GetRelationResponse> {
+    pub async fn get_relation(
+        &self,
+        request: pb::GetRelationRequest,
+    ) -> Answered<Checked<pb::GetRelationResponse>> {
         let id = wire::relation_from_proto("relation", &request.relation).map_err(invalid_field)?;
         let (state, header) = self.read_state(request.consistency).await?;
-        let relation = state.relations.find(id).filter(|relation| self.authorize_read(&state, *relation));
+        let relation = state.relations.find(id).and_then(|relation| self.authorize_read(&state, relation));
         let relation = relation
             .ok_or_else(|| not_found("there is no such relation, or this certificate may not see it"))?;
-        Ok(pb::GetRelationResponse {
+        Ok(relation.map(|relation| pb::GetRelationResponse {
             header,
             relation: Some(wire::relation_to_proto(&state, relation)),
             money: Some(wire::relation_money_to_proto(money(&state, relation))),
-        })
+        }))
     }
 
-    pub async fn get_balances(&self, request: pb::GetBalancesRequest) -> Answered<pb::GetBalancesResponse> {
+    pub async fn get_balances(
+        &self,
+        request: pb::GetBalancesRequest,
+    ) -> Answered<Checked<pb::GetBalancesResponse>> {
         let person = wire::person_from_proto("person", &request.person).map_err(invalid_field)?;
         let (state, header) = self.read_state(request.consistency).await?;
-        let person = self.find_visible_person(&state, person)?;
+        let checked = self.find_visible_person(&state, person)?;
+        let person = *checked;
         let active = |relation: RelationNo| {
             let record = &state.relations[relation];
             record.is_active().then_some(record)
@@ -59,13 +67,13 @@ impl QueryCall<'_> {
         let in_transit =
             case.filter(|case| case.state == CaseState::Sent).map_or(Fen::ZERO, |case| case.balance);
         let balances = wire::balances_to_proto(&state, person, given, received, in_transit);
-        Ok(pb::GetBalancesResponse { header, balances: Some(balances) })
+        Ok(checked.covers(pb::GetBalancesResponse { header, balances: Some(balances) }))
     }
 
     pub async fn list_relations(
         &self,
         request: pb::ListRelationsRequest,
-    ) -> Answered<pb::ListRelationsResponse> {
+    ) -> Answered<Checked<pb::ListRelationsResponse>> {
         let person = wire::person_from_proto("person", &request.person).map_err(invalid_field)?;
         let filter = format!(
             "{} {} {}",
@@ -78,15 +86,16 @@ impl QueryCall<'_> {
         if request.side() == Side::Unspecified {
             return Err(status::bad_field("side", "must be SIDE_DONOR or SIDE_BENEFICIARY"));
         }
-        let person = match self.find_visible_person(&state, person) {
+        let checked = match self.find_visible_person(&state, person) {
             Ok(person) => person,
             // A person who is missing cannot be a donor, so the list is empty. So it is for a hidden one.
             Err(_) if request.side() == Side::Donor || self.viewer.is_new_user(&state, person) => {
-                return Ok(pb::ListRelationsResponse { header, ..Default::default() });
+                return Ok(Checked::unrestricted(pb::ListRelationsResponse { header, ..Default::default() }));
             }
             Err(status) => return Err(status),
         };
 
+        let person = *checked;
         let token = &request.page_token;
         let cursor_at = |relation| Cursor { is_pending: false, relation: state.relations.key(relation) };
         let relation_at = |cursor: Cursor| state.relations.find(cursor.relation);
@@ -106,12 +115,12 @@ impl QueryCall<'_> {
             (found, next.map_or_else(String::new, |next| make_token(&filter, &next)))
         };
         let relations = overlap(found, |relation| wire::relation_to_proto(&state, relation));
-        Ok(pb::ListRelationsResponse { header, relations, next_page_token })
+        Ok(checked.covers(pb::ListRelationsResponse { header, relations, next_page_token }))
     }
 
     /// Finds a person whom the viewer may see.
-    pub fn find_visible_person(&self, state: &State, person: Person) -> Answered<PersonNo> {
-        let found = state.find_person(person).filter(|person| self.authorize_read(state, *person));
+    pub fn find_visible_person(&self, state: &State, person: Person) -> Answered<Checked<PersonNo>> {
+        let found = state.find_person(person).and_then(|person| self.authorize_read(state, person));
         found.ok_or_else(|| not_found(NO_SUCH_PERSON))
     }
 }

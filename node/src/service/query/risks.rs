@@ -4,7 +4,7 @@ mod aid;
 
 use super::pagination::{make_token, page_rows, read_token};
 use super::{Answered, QueryCall, invalid_field};
-use crate::service::authorization::Parties;
+use crate::service::authorization::{Checked, Parties};
 use ::ledger::query::movements::position_range;
 use ::ledger::state::Selection;
 use ::ledger::{Position, State};
@@ -18,10 +18,10 @@ const PAYMENTS_PER_STEP: usize = 64;
 const STEPS_PER_PAGE: usize = 128;
 
 impl QueryCall<'_> {
-    pub async fn list_aid(&self, request: pb::ListAidRequest) -> Answered<pb::ListAidResponse> {
+    pub async fn list_aid(&self, request: pb::ListAidRequest) -> Answered<Checked<pb::ListAidResponse>> {
         let filter = format!("the aid of {}", request.month);
         let next = read_token::<Position>(&filter, &request.page_token)?.unwrap_or_default();
-        let ((selection, positions), header) = {
+        let ((checked, selection, positions), header) = {
             let (state, header) = self.read_state(request.consistency).await?;
             (self.supervised(&state, &request.month)?, header)
         };
@@ -31,21 +31,21 @@ impl QueryCall<'_> {
 
         let parts = self.scan_aid(&selection, &mut left, page_rows(request.page_size)).await?;
         let next_page_token = if left.is_empty() { String::new() } else { make_token(&filter, &left.start) };
-        Ok(pb::ListAidResponse { header, parts, next_page_token })
+        Ok(checked.covers(pb::ListAidResponse { header, parts, next_page_token }))
     }
 
     /// The records of the areas that the viewer supervises, and the positions of a month.
-    pub fn supervised(&self, state: &State, month: &str) -> Answered<(Selection, Range<Position>)> {
+    pub fn supervised(&self, state: &State, month: &str) -> Answered<(Checked, Selection, Range<Position>)> {
         let month = wire::month_from_proto("month", month).map_err(invalid_field)?;
-        if !self.viewer.identity().sees_senders() {
+        let Some(checked) = self.viewer.check_supervisor("") else {
             return Err(status::status(Reason::CallerNotYours, "risks are shown to agencies and auditors"));
-        }
+        };
         let selection = match self.viewer.identity().reads_everything() {
             true => Selection::All,
             false => state.select_areas(|area| self.viewer.is_party(state, &Parties::area(area))),
         };
         let (begin, end) = position_range(state, month).unwrap_or_default();
-        Ok((selection, begin..end))
+        Ok((checked, selection, begin..end))
     }
 
     /// Returns the rows of the next payments, and takes their positions out of those that are left.

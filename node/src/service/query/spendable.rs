@@ -1,6 +1,7 @@
 //! The query for the money that would pay a person's bill.
 
 use super::{Answered, NO_SUCH_PERSON, QueryCall, invalid_field, not_found};
+use crate::service::authorization::Checked;
 use crate::service::fault_status;
 use ::ledger::State;
 use ::ledger::query::relations::given;
@@ -15,7 +16,7 @@ impl QueryCall<'_> {
     pub async fn get_spendable(
         &self,
         request: pb::GetSpendableRequest,
-    ) -> Answered<pb::GetSpendableResponse> {
+    ) -> Answered<Checked<pb::GetSpendableResponse>> {
         let id = wire::person_from_proto("person", &request.person).map_err(invalid_field)?;
         let institution = match request.institution.as_str() {
             "" => None,
@@ -23,10 +24,7 @@ impl QueryCall<'_> {
         };
         let now = self.shared.consensus.now().await;
         // A preview blocks the state for a moment, so authorization comes first.
-        {
-            let (state, _) = self.read_state(request.consistency).await?;
-            self.find_visible_person(&state, id)?;
-        }
+        let checked = self.find_visible_person(&self.read_state(request.consistency).await?.0, id)?;
         let query = |state: &State| {
             let person = state.find_person(id).filter(|person| self.viewer.may_see(state, *person))?;
             let own = wire::spendable_to_proto(state, person, &spendable(state, person, institution));
@@ -41,7 +39,7 @@ impl QueryCall<'_> {
             found.ok_or_else(|| tonic::Status::internal("the query has met a bug in this version"))?;
         let spendable = Some(found.ok_or_else(|| not_found(NO_SUCH_PERSON))?);
         let header = pb::ReplyHeader { index, ..self.shared.reply_header(&self.reader()?) };
-        Ok(pb::GetSpendableResponse { header: Some(header), spendable })
+        Ok(checked.covers(pb::GetSpendableResponse { header: Some(header), spendable }))
     }
 }
 

@@ -255,7 +255,7 @@ fn operation(schemas: &mut Schemas, path: &str, method: &MethodDescriptor, is_po
     };
     let mut operation = json!({
         "operationId": id,
-        "tags": [operations::tag(&id)],
+        "tags": [operations::tag(method)],
         "description": description,
         "parameters": found,
         "responses": {
@@ -316,7 +316,7 @@ fn document(routes: &[Route]) -> Value {
         "default": {"$ref": "#/components/responses/Error"},
     });
     paths.insert(in_current_version(REQUEST_ID_PATH), json!({"get": {
-        "operationId": "NewRequestId", "tags": [operations::tag("NewRequestId")], "description": "Makes a new request id.",
+        "operationId": "NewRequestId", "tags": ["Transactions"], "description": "Makes a new request id.",
         "parameters": [], "responses": responses,
     }}));
     // A response is no part of the schemas of others, so this needs them all.

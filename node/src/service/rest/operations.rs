@@ -1,83 +1,39 @@
 //! The tags and the headers of the operations in `docs/openapi.json`.
 
 use super::limits::Limits;
-use crate::trust::identity::is_personal_query;
+use crate::trust::access::Access;
 use prost_reflect::MethodDescriptor;
 use serde_json::{Value, json};
 
-/// A group of operations. Generators make a class or a module of it, so an operation has only one.
-struct Tag {
-    name: &'static str,
-    description: &'static str,
-    /// Their ids, with spaces between them.
-    operations: &'static str,
-}
-
-const TAGS: &[Tag] = &[
-    Tag {
-        name: "Transactions",
-        description: "Everything that changes the ledger. The app sends `enrol_and_propose`, `set_quota` and \
-            `release_relation`. A province's platform sends `revise_bill`.",
-        operations: "NewRequestId Submit SubmitBatch Forecast GetReceipt",
-    },
-    Tag {
-        name: "Persons",
-        description: "The records of a person: relatives, quotas, applications and history.",
-        operations: "GetPerson GetBalances GetSpendable ListRelations GetRelation ListApplications GetApplication \
-            ListGrants ListBills ListPayments ListBookings GetOffer GetCase FindEnrolled CheckDonors",
-    },
-    Tag {
-        name: "Payments",
-        description: "Bills, payments, holds and refunds, and the reconciliation of a day.",
-        operations: "GetBill GetPayment FindPayment GetHold GetRefund Reconcile ReconcileOfArea",
-    },
-    Tag {
-        name: "Events",
-        description: "What the ledger decides, in its order.",
-        operations: "ListEvents Feed Watch",
-    },
-    Tag {
-        name: "Accounts",
-        description: "The accounts of an area or a province, for a comparison with its own book.",
-        operations: "ListAccounts ListAccountsOfArea ListBookAccounts GetBooking",
-    },
-    Tag {
-        name: "Clearing",
-        description: "What areas and provinces owe one another for a month.",
-        operations: "GetPeriod ListObligations ListMovements ListClearing ListProvinceClearing ListPositions GetFund \
-            GetStatistics",
-    },
-    Tag {
-        name: "Registers",
-        description: "The settings of the scheme.",
-        operations: "GetPolicy GetProvince GetArea GetInstitution ListInstitutions GetTariff GetCalendar \
-            GetPersonKeys GetRestore",
-    },
-    Tag {
-        name: "Audit",
-        description: "Proofs and senders of decisions.",
-        operations: "Prove GetHead GetDecision ListDecisions ListAid ListLoweredBills",
-    },
-    Tag {
-        name: "Cluster",
-        description: "The nodes and their activity.",
-        operations: "ServerInfo Status GetActivity",
-    },
+/// The groups of operations, with their descriptions. Generators make a class of each, so an operation has only one.
+const TAGS: &[(&str, &str)] = &[
+    ("Transactions", "Everything that changes the ledger. The app sends `enrol_and_propose`, `set_quota` and \
+            `release_relation`. A province's platform sends `revise_bill`."),
+    ("Persons", "The records of a person: relatives, quotas, applications and history."),
+    ("Payments", "Bills, payments, holds and refunds, and the reconciliation of a day."),
+    ("Events", "What the ledger decides, in its order."),
+    ("Accounts", "The accounts of an area or a province, for a comparison with its own book."),
+    ("Clearing", "What areas and provinces owe one another for a month."),
+    ("Registers", "The settings of the scheme."),
+    ("Audit", "Proofs and senders of decisions."),
+    ("Cluster", "The nodes and their activity."),
 ];
 
 /// The list of all tags.
 pub(super) fn tags() -> Value {
-    TAGS.iter().map(|tag| json!({"name": tag.name, "description": tag.description})).collect()
+    TAGS.iter().map(|(name, description)| json!({"name": name, "description": description})).collect()
 }
 
-/// The tag of an operation.
-pub(super) fn tag(id: &str) -> &'static str {
-    let found = TAGS.iter().find(|tag| tag.operations.split(' ').any(|operation| operation == id));
-    found.unwrap_or_else(|| panic!("add {id} to a tag in {}", file!())).name
+/// The option `tag` of a method.
+pub(super) fn tag(method: &MethodDescriptor) -> &'static str {
+    let option = method.parent_pool().get_extension_by_name("gongji.v1.tag").expect("an option");
+    let found = TAGS.iter().find(|(name, _)| method.options().get_extension(&option).as_str() == Some(name));
+    found.unwrap_or_else(|| panic!("the rpc {} needs a known option (tag)", method.name())).0
 }
 
 /// The headers that the node reads for an operation. Each is for some clients only, so none is required.
 pub(super) fn headers(id: &str, method: &MethodDescriptor, limits: &Limits) -> Vec<Value> {
+    let is_personal = Access::of(&format!("/gongji.v1.Query/{}", method.name())).is_personal;
     let mut headers = Vec::new();
     let mut add = |name: &str, mut schema: Value, description: &str| {
         schema["type"] = "string".into();
@@ -95,7 +51,7 @@ pub(super) fn headers(id: &str, method: &MethodDescriptor, limits: &Limits) -> V
         add(proto::STAFF, login.clone(), "For agencies: the login of the clerk for whom the program sends.");
         add(proto::APPROVER, login, "For agencies and their staff: the login of the clerk who has approved.");
     }
-    if matches!(id, "Submit" | "SubmitBatch" | "Forecast" | "CheckDonors") || is_personal_query(method.name())
+    if matches!(id, "Submit" | "SubmitBatch" | "Forecast" | "CheckDonors") || is_personal
     {
         let description = "For a program that computes the ids of persons: the fingerprint of its key. Another key than the ledger's is refused.";
         add(proto::KEY_FINGERPRINT, json!({"pattern": "^[0-9a-f]{8}$"}), description);
@@ -105,7 +61,7 @@ pub(super) fn headers(id: &str, method: &MethodDescriptor, limits: &Limits) -> V
             Some("For the app: the person whose events it wants. Without it, it gets those of all persons.")
         }
         "Watch" | "Prove" | "GetActivity" => Some("For the app: the person for whom it asks."),
-        _ if is_personal_query(method.name()) => Some("Required of the app: the person for whom it asks."),
+        _ if is_personal => Some("Required of the app: the person for whom it asks."),
         _ => None,
     };
     if let Some(description) = person {
