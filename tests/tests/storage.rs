@@ -189,7 +189,8 @@ fn run_installation(seed: u64) -> (ImageCounts, u64) {
     source.apply();
     source.snapshot(0);
     let sent = source.state().current_snapshot().expect("read").expect("a snapshot");
-    let sent = sent.as_single_file().expect("written");
+    let sent_file = sent.path.with_extension("snap");
+    sent.write_single_file(&sent_file).expect("written");
     let (crash_host, counted) = checking_host(&script, root.path(), image_folder.path(), seed);
     let mut driver = StorageDriver::begin(&script, crash_host.clone(), root.path());
     driver.vote(SavedVote::committed(1, 1));
@@ -200,7 +201,7 @@ fn run_installation(seed: u64) -> (ImageCounts, u64) {
             driver.checkpoint();
         }
     }
-    driver.install(&sent.path, sent.applied.index());
+    driver.install(&sent_file, sent.applied.index());
     if random.random() {
         driver.restart();
     }

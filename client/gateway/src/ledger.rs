@@ -2,7 +2,7 @@
 
 use crate::error::{GatewayError, into_success, is_unknown_query};
 use crate::ids::{self, MessageHash};
-use crate::lost_days::{LostDays, is_recent};
+use crate::lost_days::LostDays;
 use crate::message::{MoneyTransaction, SETTLEMENTS};
 use crate::payment::{Parts, fen, is_cancelled, is_outstanding, is_recovered, is_returned};
 use crate::{clock, trace};
@@ -355,13 +355,8 @@ impl LedgerClient {
             }
             found => found?,
         };
-        // A node of 0.6.0 names a restore beside the header only, and does not say who is catching up.
-        let is_older_node = found.header.is_none_or(|header| header.lost_after.is_none());
-        let lost_after = found.lost_after.filter(|_| is_older_node).and_then(|time| time.try_into().ok());
-        let is_lost_by_time =
-            lost_after.is_some_and(is_recent) && found.payments.is_empty() && !found.is_revised;
         Ok(BillRecord {
-            may_be_lost: found.may_be_lost || is_lost_by_time,
+            may_be_lost: found.may_be_lost,
             is_revised: found.is_revised,
             payments: found.payments,
         })

@@ -1,7 +1,7 @@
 //! The days whose payments a restore may have lost. Their rows are [entered again](crate::reentry) on later days of the ledger.
 
 use crate::clock;
-use crate::error::{GatewayError, is_unknown_query};
+use crate::error::GatewayError;
 use crate::ids;
 use client::Client;
 use client::v1::Restore;
@@ -9,8 +9,6 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 /// The time by which a platform's clock may be behind the ledger's.
 pub const CLOCK_MARGIN: Duration = Duration::from_secs(10 * 60);
-/// The time for which a province is catching up if the nodes cannot say, as those of 0.6.0.
-const CATCH_UP_TIME: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 
 /// The days from the last payment that the last restore has kept until that restore.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -27,7 +25,6 @@ impl LostDays {
         let restore = match client.restore_for(institution).await {
             // No institution has such a code.
             Err(client::Error::Malformed { .. }) => return Ok(None),
-            Err(error) if is_unknown_query(&error) => return LostDays::ask_older(client, institution).await,
             read => read?.value,
         };
         Ok(restore.map(|restore| {
@@ -39,19 +36,6 @@ impl LostDays {
                 is_catching_up: restore.awaits_file
                     || restore.catching_up.iter().any(|code| Some(&**code) == ids::province(institution)),
             }
-        }))
-    }
-
-    /// Asks a node of 0.6.0, which knows only the beginning of the loss.
-    async fn ask_older(client: &Client, institution: &str) -> Result<Option<LostDays>, GatewayError> {
-        let lost_after = match client.lost_after(institution).await {
-            Err(client::Error::Absent { .. } | client::Error::Malformed { .. }) => None,
-            read => read?.value,
-        };
-        Ok(lost_after.map(|lost_after| {
-            let is_catching_up = is_recent(lost_after);
-            let restored_at = if is_catching_up { clock::now().max(lost_after) } else { lost_after };
-            LostDays { lost_after, restored_at, is_catching_up }
         }))
     }
 
@@ -71,11 +55,6 @@ impl LostDays {
 pub fn times(restore: &Restore) -> [SystemTime; 2] {
     [restore.restored_at, restore.lost_after]
         .map(|time| time.and_then(|time| time.try_into().ok()).unwrap_or(UNIX_EPOCH))
-}
-
-/// True if the provinces may still be catching up with a loss, by its time alone.
-pub fn is_recent(lost_after: SystemTime) -> bool {
-    clock::now() < lost_after + CATCH_UP_TIME
 }
 
 /// The earliest time that a platform's clock may show at a time of the ledger.

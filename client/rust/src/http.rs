@@ -11,12 +11,9 @@ use tonic::Status;
 use tonic::body::Body;
 use tonic::client::GrpcService;
 use tonic::codegen::http::uri::PathAndQuery;
-use tonic::codegen::http::{HeaderValue, Request, Response, StatusCode};
+use tonic::codegen::http::{Request, Response, StatusCode};
 use tonic::metadata::MetadataMap;
 use tonic::transport::Channel;
-
-/// The media type without which a node of 0.6.0 leaves out fields below `/v1`.
-const ALL_FIELDS: &str = "application/vnd.gongji+json";
 
 impl Client {
     /// Asks for a path of the HTTP API, such as `/v1/months/2026-10/positions`, and returns the node's response with
@@ -43,7 +40,6 @@ async fn get(
     let mut request = Request::new(Body::empty());
     *request.uri_mut() = path.into();
     *request.headers_mut() = metadata.into_headers();
-    request.headers_mut().insert("accept", HeaderValue::from_static(ALL_FIELDS));
     std::future::poll_fn(|cx| channel.poll_ready(cx))
         .await
         .map_err(|error| Status::from_error(error.into()))?;

@@ -208,12 +208,7 @@ impl Watch {
             if by_party {
                 request.metadata_mut().insert(proto::FILTER, MetadataValue::from_static(proto::BY_PARTY));
             }
-            let response = ledger.watch(request).await?;
-            // An older node would leave out the decisions of others, and not say so.
-            if by_party && !response.metadata().contains_key(proto::FILTER) {
-                return Err(Status::unimplemented("the node cannot select decisions by party: upgrade it"));
-            }
-            Ok(response.into_inner())
+            Ok(ledger.watch(request).await?.into_inner())
         });
         opened.await
     }

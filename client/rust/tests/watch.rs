@@ -170,17 +170,6 @@ async fn a_feed_that_skips_unreachable_nodes_reports_the_gap_of_the_others() {
 }
 
 #[tokio::test]
-async fn a_watch_by_party_takes_nothing_from_nodes_that_ignore_the_filter() {
-    let ledger = ledger_with_entries(1..=3);
-    let first = FakeNode::start(&ledger, []).await;
-    let second = FakeNode::start(&ledger, []).await;
-    let error =
-        impatient_client(&[&first, &second]).watch(1).by_party().next().await.expect_err("both are too old");
-    assert!(error.to_string().contains("by party"), "{error}");
-    assert_eq!((first.calls(), second.calls()), (1, 1));
-}
-
-#[tokio::test]
 async fn queries_carry_their_consistency_and_fail_over() {
     let no = Reaction::Fail(status::status(Reason::IndexNotReached, ""));
     let first = FakeNode::start(&Arc::default(), [no]).await;

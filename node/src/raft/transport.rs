@@ -12,7 +12,7 @@ mod connection_health;
 mod open_calls;
 mod transfers;
 
-pub(super) use transfers::{OutgoingSnapshot, SnapshotForm};
+pub(super) use transfers::OutgoingSnapshot;
 
 use super::pacing::Paces;
 use super::promises::Promises;

@@ -276,7 +276,7 @@ impl pb::peer_server::Peer for PeerService {
         let sender = self.check_header(&identity, request.header.as_ref())?;
         let path = receive_path(&self.shared, &request.snapshot)?;
         let offset = std::fs::metadata(path).map_or(0, |metadata| metadata.len());
-        // `collects` tells the leader that this program takes a list of pages, and fetches the parts itself.
+        // Without `collects`, a leader of 0.7.0 would send the whole state in one file.
         Ok(Response::new(pb::SnapshotOffsetResponse {
             header: Some(sender.reply_header),
             offset,

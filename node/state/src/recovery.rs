@@ -183,17 +183,11 @@ pub(crate) fn build_generation(
     let store = Arc::new(Store::open(&folder, number, settings.store_cache_bytes)?);
     let steps = &settings.steps;
     let manifest = match from {
-        Some((applied, mut source)) => {
-            // Hard links are much faster than a copy, but not every source and rule level allows them.
-            let adopted = match source.parts() {
-                Some(parts) => store.adopt(parts, &applied, steps)?,
-                None => None,
-            };
-            match adopted {
-                Some(manifest) => manifest,
-                None => store.fill(&applied, |visit| source.for_each(visit), steps)?,
-            }
-        }
+        // Hard links are much faster than a copy, but a single file has none.
+        Some((applied, mut source)) => match source.parts() {
+            Some(parts) => store.adopt(parts, &applied, steps)?,
+            None => store.fill(&applied, |visit| source.for_each(visit), steps)?,
+        },
         None => {
             let mut checkpoint = store.begin_checkpoint(&Manifest::default(), &Applied::default())?;
             checkpoint.write_parts(ledger::State::new().parts(), None, steps)?;

@@ -3,7 +3,7 @@
 //! A node takes a snapshot after a set number of log entries (`snapshot/build.rs`). It does not copy the state: the snapshot
 //! is a folder with hard links to the files of the checkpoint, and a list of its pages. Other nodes get that list, ask for
 //! the parts that they lack (`snapshot/incoming.rs`, `snapshot/serve.rs`), and install the result (`snapshot/install.rs`).
-//! Only for a backup or a node with an older program are the parts written into a single file.
+//! Only for a backup are the parts written into a single file.
 //!
 //! This file has the formats:
 //!
@@ -30,7 +30,6 @@ use crate::store::parts::{Page, Parts, Summary};
 use crate::{Applied, LogId, Steps};
 use host::fault::Fault;
 use ledger::codec;
-use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
@@ -59,26 +58,8 @@ pub struct Snapshot {
 }
 
 impl Snapshot {
-    /// The same snapshot as one file, for a node with an older program. It is written if it does not exist yet.
-    pub fn as_single_file(&self) -> Result<Snapshot, Fault> {
-        static EXPORT_LOCK: Mutex<()> = Mutex::new(());
-        if !self.path.is_dir() {
-            return Ok(self.clone());
-        }
-        let _exporting = EXPORT_LOCK.lock();
-        let path = self.path.with_extension("snap");
-        if !path.exists() {
-            let temporary = self.path.with_extension("whole.tmp");
-            let written = self.write_single_file(&temporary).and_then(|()| files::rename(&temporary, &path));
-            files::remove(&temporary)?;
-            written?;
-        }
-        let bytes = file_length(&path)?;
-        Ok(Snapshot { path, bytes, ..self.clone() })
-    }
-
     /// Writes all parts into a file.
-    pub(crate) fn write_single_file(&self, path: &Path) -> Result<(), Fault> {
+    pub fn write_single_file(&self, path: &Path) -> Result<(), Fault> {
         let OpenedSnapshot { head, mut source, .. } = open(&self.path, None)?;
         let mut writer = BlockWriter::create(path, MAGIC, &codec::encode(&head), Layout::Archival)?;
         source.for_each(&mut |name, bytes| writer.append(name, Some(bytes)))?;

@@ -6,7 +6,7 @@
 //!
 //! ```text
 //! gen-N/parts/, pages/   the parts and their locations (`store/parts.rs`)
-//! gen-N/index/           sled: first name of a page -> its location; the head; legacy rows (`store/legacy.rs`)
+//! gen-N/index/           sled: first name of a page -> its location; the head
 //! gen-N/keys/            the keys of the ledger's indexes (`store/keys.rs`)
 //! ```
 //!
@@ -37,15 +37,13 @@ use crate::{Applied, Steps};
 use host::fault::Fault;
 use host::{KvChange, KvStore, KvVisitor};
 use ledger::codec;
-use ledger::state::LEDGER_TABLE;
 use parking_lot::RwLock;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 
-/// The prefix of the keys of pages in sled. Older programs look at no key after [`END_NAME`].
+/// The prefix of the keys of pages in sled. The rows of `legacy` come before it.
 const PAGE_KEYS_START: &[u8] = &[0xff, 1];
 /// The first key after those of the pages.
 const PAGE_KEYS_END: &[u8] = &[0xff, 2];
@@ -63,18 +61,13 @@ const REBUILD_HINT: &str =
 struct StoreHead {
     manifest: Manifest,
     summary: Summary,
-    /// True if no older program can open the store.
+    /// False if sled also has the rows of `legacy`.
     is_pages_only: bool,
 }
 
 impl StoreHead {
     fn row(&self) -> KvChange {
         (HEAD_KEY.to_vec(), Some(with_checksum(codec::encode(self))))
-    }
-
-    /// Its row, and that of the manifest for older programs.
-    fn rows(&self) -> Vec<KvChange> {
-        vec![(END_NAME.to_vec(), Some(with_checksum(codec::encode(&self.manifest)))), self.row()]
     }
 }
 
@@ -94,8 +87,6 @@ pub(crate) struct Store {
     pub(crate) keys: KeyStore,
     /// The parts of the last checkpoint.
     parts: RwLock<Arc<Parts>>,
-    /// True if no older program can open the store.
-    is_pages_only: AtomicBool,
 }
 
 impl Store {
@@ -110,14 +101,7 @@ impl Store {
         let index = host::open_kv_store(&index_dir, || SledStore::open(&index_dir, cache_bytes))?;
         let keys = KeyStore::open(&dir.join("keys"))?;
         let parts = Arc::new(Parts::empty(dir, REBUILD_HINT)).into();
-        Ok(Store {
-            index,
-            dir: dir.to_path_buf(),
-            number,
-            keys,
-            parts,
-            is_pages_only: AtomicBool::new(false),
-        })
+        Ok(Store { index, dir: dir.to_path_buf(), number, keys, parts })
     }
 
     /// True if another process or thread still has the database open.
@@ -143,57 +127,30 @@ impl Store {
     pub(crate) fn recover(&self, steps: &Steps) -> Result<Manifest, Fault> {
         loop {
             let head: Option<StoreHead> = self.read_checked_row(HEAD_KEY, "head")?;
-            let is_pages_only = head.as_ref().is_some_and(|head| head.is_pages_only);
-            let manifest = match &head {
-                Some(head) if is_pages_only => head.manifest.clone(),
-                _ => self.legacy_manifest()?,
+            let Some(head) = head.filter(|head| head.is_pages_only) else {
+                self.migrate_legacy_rows(steps)?;
+                continue;
             };
-            let next = manifest.file + 1;
+            let next = head.manifest.file + 1;
             if self.path("parts", next).exists() {
-                if is_pages_only {
-                    self.replay_pages(next, steps)?;
-                } else {
-                    self.replay_rows(next, steps)?;
-                }
+                self.replay_pages(next, steps)?;
                 continue;
             }
-
-            // As long as there are legacy rows, they can replace pages that are outdated or damaged.
-            let parts = match head {
-                Some(head) if head.manifest == manifest => match self.parts_from_index(&head) {
-                    Err(fault) if !is_pages_only && !fault.is_passing() => {
-                        self.pages_from_rows(&manifest, steps)?
-                    }
-                    result => result?,
-                },
-                _ => self.pages_from_rows(&manifest, steps)?,
-            };
-            self.set_current_parts(Arc::new(parts), is_pages_only)?;
-            return Ok(manifest);
+            self.set_current_parts(Arc::new(self.parts_from_index(&head)?))?;
+            self.remove_legacy_rows()?;
+            return Ok(head.manifest);
         }
     }
 
-    /// Fills an empty store with hard links to the parts of a snapshot. Returns none, and does nothing, if the store would
-    /// still need legacy rows.
-    pub(crate) fn adopt(
-        &self,
-        parts: &Parts,
-        applied: &Applied,
-        steps: &Steps,
-    ) -> Result<Option<Manifest>, Fault> {
-        if !legacy::is_pages_only(&parts.get(&[LEDGER_TABLE])?) {
-            return Ok(None);
-        }
+    /// Fills an empty store with hard links to the parts of a snapshot.
+    pub(crate) fn adopt(&self, parts: &Parts, applied: &Applied, steps: &Steps) -> Result<Manifest, Fault> {
         let parts = parts.link_into(&self.dir, REBUILD_HINT)?;
         let manifest =
             Manifest { applied: applied.clone(), digest: parts.digest(), file: parts.newest_file() };
         let head = StoreHead { manifest, summary: parts.summary(), is_pages_only: true };
-        let ledger_row = legacy::row(&[LEDGER_TABLE], parts.locate(&[LEDGER_TABLE])?);
-        let rows = parts.pages().iter().map(page_row).chain([ledger_row]);
-        self.commit(rows, head.rows(), steps)?;
-        let is_pages_only = true;
-        self.set_current_parts(Arc::new(parts), is_pages_only)?;
-        Ok(Some(head.manifest))
+        self.commit(parts.pages().iter().map(page_row), head.row(), steps)?;
+        self.set_current_parts(Arc::new(parts))?;
+        Ok(head.manifest)
     }
 
     /// The parts whose pages are in sled.
@@ -228,16 +185,14 @@ impl Store {
         }
         let head = head.filter(|head| head.manifest.file == number && head.is_pages_only);
         let head = head.ok_or_else(|| reader.damaged(reader.offset, "it does not end with its head"))?;
-        self.index.write_batch(rows)?;
-        let ledger_part = self.parts_from_index(&head)?.locate(&[LEDGER_TABLE])?;
-        self.commit([legacy::row(&[LEDGER_TABLE], ledger_part)].into_iter(), head.rows(), steps)
+        self.commit(rows.into_iter(), head.row(), steps)
     }
 
-    /// Writes rows to sled. When they are durable, writes the `last` rows, which commit them.
+    /// Writes rows to sled. When they are durable, writes the `last` row, which commits them.
     fn commit(
         &self,
         rows: impl Iterator<Item = KvChange>,
-        last: Vec<KvChange>,
+        last: KvChange,
         steps: &Steps,
     ) -> Result<(), Fault> {
         let mut batch = Vec::new();
@@ -251,18 +206,15 @@ impl Store {
         self.index.write_batch(batch)?;
         self.index.sync()?;
         steps.at("index synced");
-        self.index.write_batch(last)?;
+        self.index.write_batch(vec![last])?;
         self.index.sync()?;
         steps.at("manifest synced");
         Ok(())
     }
 
     /// Makes these parts the current ones, and removes what they do not need.
-    fn set_current_parts(&self, parts: Arc<Parts>, is_pages_only: bool) -> Result<(), Fault> {
+    fn set_current_parts(&self, parts: Arc<Parts>) -> Result<(), Fault> {
         *self.parts.write() = parts.clone();
-        if is_pages_only && !self.is_pages_only.swap(true, Ordering::Relaxed) {
-            self.remove_legacy_rows()?;
-        }
         parts.remove_unused_files()
     }
 

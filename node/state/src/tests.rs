@@ -91,3 +91,12 @@ fn assert_recovers_after_restart(log: &TestLog, dir: &Path, what: &str) {
     copy_dir(dir, next.path());
     log.assert_replays_to_end(&State::open(next.path(), small_settings()).expect("open"), what);
 }
+
+/// Writes a snapshot as one file beside it, as a restored node or one of an earlier release has it.
+fn single_file(snapshot: &Snapshot) -> Result<PathBuf, Fault> {
+    let path = snapshot.path.with_extension("snap");
+    if !path.exists() {
+        snapshot.write_single_file(&path)?;
+    }
+    Ok(path)
+}

@@ -128,13 +128,6 @@ pub fn sdk_lists(api: &DescriptorPool) -> String {
         )
     });
     let pages = concat_map(lists(api), |Lookup { call, question, part, record, .. }| {
-        // An older node ignores this wish, and its page would look complete.
-        let (wish, check) = match call.as_str() {
-            "list_movements" => {
-                ("let with_local = self.with_local;", "check_with_local(with_local, &answer)?;")
-            }
-            _ => ("", ""),
-        };
         format!(
             "
             impl PagedQuestion for pb::{question} {{
@@ -146,7 +139,7 @@ pub fn sdk_lists(api: &DescriptorPool) -> String {
 
                 async fn ask(self, client: &Client, channel: Channel, limit: Duration)
                     -> Result<Page<Self::Row>, tonic::Status> {{
-                    {wish}let answer = querying(channel).{call}(client.request(self, limit)).await?.into_inner();{check}
+                    let answer = querying(channel).{call}(client.request(self, limit)).await?.into_inner();
                     Ok((answer.header, answer.{part}, answer.next_page_token))
                 }}
             }}\n"

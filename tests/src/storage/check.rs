@@ -127,7 +127,9 @@ fn check_open(
 
     check_state(script, &state)?;
     let snapshot = state.current_snapshot().map_err(|fault| CheckError::fault(&fault))?;
-    let whole_file = snapshot.map(|snapshot| snapshot.as_single_file()).transpose();
+    let whole_file = snapshot
+        .map(|snapshot| snapshot.write_single_file(&snapshot.path.with_extension("whole.tmp")))
+        .transpose();
     whole_file.map_err(|fault| CheckError::fault(&fault))?;
 
     for next in index + 1..=last_index {

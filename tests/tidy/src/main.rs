@@ -179,24 +179,12 @@ fn the_first_build_has_no_drivers_for_databases() {
 }
 
 #[test]
-fn the_sdk_switches_on_no_features_for_tests() {
+fn nothing_that_is_shipped_has_features_for_tests() {
     let mut cargo = Command::new(env!("CARGO"));
-    cargo.args([
-        "tree",
-        "--locked",
-        "--package",
-        "gongji-client",
-        "--edges",
-        "no-dev",
-        "--format",
-        "{p} {f}",
-    ]);
-    let tree =
-        String::from_utf8(cargo.current_dir(root()).output().expect("cargo runs").stdout).expect("text");
-    assert!(
-        tree.contains("gongji-client") && tree.contains("tokio v") && !tree.contains("test-util"),
-        "{tree}"
-    );
+    cargo.args("tree --locked -p gongji -p bridge -p gongji-client --edges no-dev".split(' '));
+    let output = cargo.args(["--format", "{p} {f}"]).current_dir(root()).output().expect("cargo runs");
+    let tree = String::from_utf8(output.stdout).expect("text");
+    assert!(tree.contains("tokio v") && !tree.contains("test-util"), "{tree}");
 }
 
 /// The source folders of all crates.

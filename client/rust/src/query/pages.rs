@@ -129,13 +129,13 @@ impl Pages<pb::ListBillsRequest> {
 }
 
 impl Pages<pb::ListMovementsRequest> {
-    /// Also lists the money that stays inside one area. With a node up to 0.5.0, the field `with_local` is then malformed.
+    /// Also lists the money that stays inside one area.
     pub fn with_local(mut self) -> Self {
         self.question.with_local = true;
         self
     }
 
-    /// Keeps only the recoveries of the reader's own areas, and their reversals. A node of 0.6.0 lists all movements.
+    /// Keeps only the recoveries of the reader's own areas, and their reversals.
     pub fn recoveries(mut self) -> Self {
         self.question.recoveries = true;
         self
@@ -152,11 +152,4 @@ impl Pages<pb::ListMovementsRequest> {
         self.question.area = area.into();
         self
     }
-}
-
-fn check_with_local(is_wanted: bool, answer: &pb::ListMovementsResponse) -> Result<(), tonic::Status> {
-    if is_wanted && !answer.with_local {
-        return Err(proto::status::bad_field("with_local", "needs a node of version 0.6.0 or later"));
-    }
-    Ok(())
 }

@@ -124,7 +124,7 @@ struct NodeTexts {
     texts: Vec<(&'static str, String)>,
 }
 
-/// Collects the texts of the node at an address. A node of an earlier version has only its status.
+/// Collects the texts of the node at an address.
 async fn collect_from_node(first: &Connection, address: &str) -> Result<NodeTexts, CliError> {
     let node =
         connect_to_node(&first.address_like_own(address), first.keyring.as_ref(), &Purpose::Operate).await?;

@@ -1,12 +1,12 @@
 //! Snapshot transfer: the leader's side, for a follower that needs purged entries.
 //!
 //! The leader sends the list of the snapshot's pages, and the follower fetches the parts that it lacks
-//! (`node/src/service/peer/`). A node with an older program gets the whole state as one file instead. Either
+//! (`node/src/service/peer/`). A snapshot without pages is sent as one file instead. Either
 //! file is sent in chunks, and an interrupted transfer resumes at the follower's offset.
 
 use super::PeerNetwork;
 use super::response::{RpcError, await_response, check_term, failed, unreachable};
-use crate::raft::transport::{OutgoingSnapshot, SnapshotForm, TrafficClass};
+use crate::raft::transport::{OutgoingSnapshot, TrafficClass};
 use crate::raft::types::{self, TypeConfig, Vote, VoteBytes};
 use bytes::Bytes;
 use ledger::codec;
@@ -86,27 +86,21 @@ impl PeerNetwork {
         Ok(SnapshotResponse { vote: peer_vote.into() })
     }
 
-    /// Opens the snapshot in the form that the peer takes, and asks how much of it has arrived.
+    /// Opens the snapshot, and asks how much of it has arrived.
     async fn prepare_snapshot(&self, snapshot: &Snapshot) -> Result<PreparedSnapshot, RpcError> {
         // Each node has its own pages, so the name of a list includes its sender.
-        let mut name = format!("{}-{}", snapshot.id, self.pool.node());
-        let mut response = self.snapshot_offset(&name).await?;
-        let can_fetch_parts = response.collects;
-        let form = if can_fetch_parts && snapshot.has_pages() {
-            SnapshotForm::Parts
+        let name = if snapshot.has_pages() {
+            format!("{}-{}", snapshot.id, self.pool.node())
         } else {
-            SnapshotForm::SingleFile
+            snapshot.id.clone()
         };
-        if form == SnapshotForm::SingleFile {
-            name.clone_from(&snapshot.id);
-            response = self.snapshot_offset(&name).await?;
-        }
+        let response = self.snapshot_offset(&name).await?;
 
-        let already_open = self.pool.transfers.find_snapshot(&snapshot.id, form);
+        let already_open = self.pool.transfers.find_snapshot(&snapshot.path);
         let snapshot = snapshot.clone();
         let open = move || match already_open {
             Some(outgoing) => Ok(outgoing),
-            None => OutgoingSnapshot::open(snapshot, form).map(Arc::new),
+            None => OutgoingSnapshot::open(snapshot).map(Arc::new),
         };
         match host::blocking(open).await.map_err(|error| failed(&error))? {
             Ok(outgoing) => Ok(PreparedSnapshot { outgoing, name, offset: response.offset }),

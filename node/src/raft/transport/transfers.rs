@@ -9,6 +9,7 @@ use parking_lot::Mutex;
 use state::{Parts, Snapshot};
 use std::collections::HashMap;
 use std::fs::File;
+use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -18,15 +19,6 @@ use tokio::time::Instant;
 const ENTRIES_IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The idle time after which the pin of a node that receives a snapshot expires.
 const SNAPSHOT_IDLE_TIMEOUT: Duration = Duration::from_secs(60);
-
-/// The form in which a snapshot is sent.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::raft) enum SnapshotForm {
-    /// The receiver gets the list of the pages, and fetches the parts that it lacks.
-    Parts,
-    /// The receiver gets the whole state in one file.
-    SingleFile,
-}
 
 /// A snapshot that is being sent. Its file can be read even if it was replaced by a newer one.
 #[derive(Debug)]
@@ -40,19 +32,13 @@ pub(in crate::raft) struct OutgoingSnapshot {
 }
 
 impl OutgoingSnapshot {
-    /// Opens a snapshot in the form that its receiver takes.
-    pub(in crate::raft) fn open(snapshot: Snapshot, form: SnapshotForm) -> Result<OutgoingSnapshot, Fault> {
-        let (path, parts) = match form {
-            SnapshotForm::Parts => (snapshot.list_path(), Some(snapshot.open_parts()?)),
-            SnapshotForm::SingleFile => (snapshot.as_single_file()?.path, None),
-        };
+    /// Opens the list of a snapshot's pages, or its single file.
+    pub(in crate::raft) fn open(snapshot: Snapshot) -> Result<OutgoingSnapshot, Fault> {
+        let parts = snapshot.has_pages().then(|| snapshot.open_parts()).transpose()?;
+        let path = if parts.is_some() { snapshot.list_path() } else { snapshot.path.clone() };
         let file = File::open(&path).map_err(|e| Fault::io("open file", &path, e))?;
         let bytes = file.metadata().map_err(|e| Fault::io("look at file", &path, e))?.len();
         Ok(OutgoingSnapshot { snapshot, file, bytes, parts })
-    }
-
-    fn form(&self) -> SnapshotForm {
-        if self.parts.is_some() { SnapshotForm::Parts } else { SnapshotForm::SingleFile }
     }
 }
 
@@ -119,7 +105,7 @@ impl Transfers {
 
     /// Pins a snapshot that a node has asked for, to repair itself. Returns the list of its pages.
     pub(crate) fn offer_snapshot(&self, to: NodeId, snapshot: Snapshot) -> Result<Vec<u8>, Fault> {
-        let outgoing = OutgoingSnapshot::open(snapshot, SnapshotForm::Parts)?;
+        let outgoing = OutgoingSnapshot::open(snapshot)?;
         let mut list = vec![0; outgoing.bytes as usize];
         let path = &outgoing.snapshot.path;
         let read = host::read_exact_at(&outgoing.file, &outgoing.snapshot.list_path(), &mut list, 0);
@@ -133,20 +119,17 @@ impl Transfers {
         self.open.lock().iter().filter_map(Weak::upgrade).collect()
     }
 
-    /// The snapshot with this id, if it is being sent in this form.
-    pub(in crate::raft) fn find_snapshot(
-        &self,
-        id: &str,
-        form: SnapshotForm,
-    ) -> Option<Arc<OutgoingSnapshot>> {
-        self.open_snapshots()
-            .into_iter()
-            .find(|outgoing| outgoing.snapshot.id == id && outgoing.form() == form)
+    /// The snapshot at this path, if it is being sent.
+    pub(in crate::raft) fn find_snapshot(&self, path: &Path) -> Option<Arc<OutgoingSnapshot>> {
+        self.open_snapshots().into_iter().find(|outgoing| outgoing.snapshot.path == path)
     }
 
     /// The parts of the snapshot with this id, if it is being sent by parts.
     pub(crate) fn parts_of(&self, id: &str) -> Option<Arc<Parts>> {
-        self.find_snapshot(id, SnapshotForm::Parts)?.parts.clone()
+        self.open_snapshots()
+            .iter()
+            .filter(|outgoing| outgoing.snapshot.id == id)
+            .find_map(|outgoing| outgoing.parts.clone())
     }
 
     /// The parts of all snapshots that are being sent by parts.
@@ -199,7 +182,7 @@ mod tests {
             let log = Some(LogId { term: 1, node: 1, index });
             let applied = Applied { log, ..Applied::default() };
             let snapshot = Snapshot { id: index.to_string(), applied, path, bytes: 7 };
-            Arc::new(OutgoingSnapshot::open(snapshot, SnapshotForm::SingleFile).expect("its file is there"))
+            Arc::new(OutgoingSnapshot::open(snapshot).expect("its file is there"))
         };
         let transfers = Transfers::default();
         assert!(transfers.snapshot_in_transfer().is_none() && transfers.purge_limit().is_none());
@@ -209,10 +192,7 @@ mod tests {
         for _ in 0..100 {
             tokio::time::advance(SNAPSHOT_IDLE_TIMEOUT / 2).await;
             let sent = transfers.snapshot_in_transfer().expect("it is being sent");
-            transfers.record_snapshot(
-                2,
-                &transfers.find_snapshot(&sent.id, SnapshotForm::SingleFile).expect("it can still be read"),
-            );
+            transfers.record_snapshot(2, &transfers.find_snapshot(&sent.path).expect("it can still be read"));
             transfers.record_entries(3, 25);
             transfers.record_entries(2, 4);
             assert_eq!((sent.applied.index(), transfers.purge_limit()), (10, Some(10)));
@@ -228,10 +208,9 @@ mod tests {
         transfers.record_snapshot(2, &last);
         transfers.release_all();
         assert!(
-            transfers.purge_limit().is_none()
-                && transfers.find_snapshot("40", SnapshotForm::SingleFile).is_some()
+            transfers.purge_limit().is_none() && transfers.find_snapshot(&folder.path().join("40")).is_some()
         );
         drop(last);
-        assert!(transfers.find_snapshot("40", SnapshotForm::SingleFile).is_none());
+        assert!(transfers.find_snapshot(&folder.path().join("40")).is_none());
     }
 }

@@ -1,9 +1,5 @@
-//! The legacy rows in sled, with which a node can be downgraded to an older program.
-//!
-//! Such a program knows no pages: it expects the location of every part in sled, and no part may be compressed. Until the
-//! rules have level 4, a node may go back to it. So the store writes these rows, too, and builds its pages from them if an
-//! older program has written a checkpoint. From level 4 on, only the row of the ledger's own record stays. It tells an
-//! older program that it is too old.
+//! Migrates a store that releases up to 0.7.0 have written below rule level 4. There, sled has a row with the location of every
+//! part. The first start builds the pages from these rows, and removes them.
 
 use super::{
     HEAD_KEY, Manifest, PAGE_KEYS_END, PAGE_KEYS_START, REBUILD_HINT, ROWS_PER_BATCH, Store, StoreHead,
@@ -12,32 +8,25 @@ use super::{
 use crate::Steps;
 use crate::files::container::{BlockReader, Layout};
 use crate::store::parts::{self, END_NAME, PartLocation, Parts, Row, RowChange, decompress_part};
-use host::KvChange;
 use host::fault::Fault;
 use ledger::codec;
 use ledger::digest::Digest;
-use ledger::state::LEDGER_TABLE;
-
-/// True if the ledger's own record says that no older program can open the store.
-pub(super) fn is_pages_only(ledger_part: &[u8]) -> bool {
-    let mut ledger = ledger::State::new();
-    ledger.load_part(&[LEDGER_TABLE], ledger_part).is_ok()
-        && ledger.rule_level() >= ledger::level::PAGED_CHECKPOINTS
-}
-
-/// The legacy row of a part. Without a location, the row is removed.
-pub(super) fn row(name: &[u8], location: Option<PartLocation>) -> KvChange {
-    (name.to_vec(), location.map(|location| codec::encode(&location)))
-}
 
 impl Store {
-    /// The manifest that older programs read and write.
-    pub(super) fn legacy_manifest(&self) -> Result<Manifest, Fault> {
-        self.read_checked_row(END_NAME, "manifest")?.ok_or_else(|| self.corrupt("it has no manifest".into()))
+    /// Enters the pages of the last checkpoint into sled. After a crash, it begins again.
+    pub(super) fn migrate_legacy_rows(&self, steps: &Steps) -> Result<(), Fault> {
+        loop {
+            let manifest: Option<Manifest> = self.read_checked_row(END_NAME, "manifest")?;
+            let manifest = manifest.ok_or_else(|| self.corrupt("it has no manifest".into()))?;
+            if !self.path("parts", manifest.file + 1).exists() {
+                return self.pages_from_rows(manifest, steps);
+            }
+            self.replay_rows(manifest.file + 1, steps)?;
+        }
     }
 
-    /// Enters the legacy rows of a published checkpoint into sled, and then its manifest.
-    pub(super) fn replay_rows(&self, number: u64, steps: &Steps) -> Result<(), Fault> {
+    /// Enters the rows of a published checkpoint into sled, and then its manifest.
+    fn replay_rows(&self, number: u64, steps: &Steps) -> Result<(), Fault> {
         let mut reader = BlockReader::open(
             &self.path("parts", number),
             parts::PARTS_MAGIC,
@@ -59,14 +48,14 @@ impl Store {
                     // If it cannot be decompressed, the digests do not add up.
                     digest: Digest::of(name, &decompress_part(stored.to_vec()).unwrap_or_default()),
                 });
-                rows.push(row(name, location));
+                rows.push((name.to_vec(), location.map(|location| codec::encode(&location))));
             }
         }
-        self.commit(rows.into_iter(), vec![(END_NAME.to_vec(), manifest)], steps)
+        self.commit(rows.into_iter(), (END_NAME.to_vec(), manifest), steps)
     }
 
     /// Builds the pages from the legacy rows, and enters them into sled.
-    pub(super) fn pages_from_rows(&self, manifest: &Manifest, steps: &Steps) -> Result<Parts, Fault> {
+    fn pages_from_rows(&self, manifest: Manifest, steps: &Steps) -> Result<(), Fault> {
         let mut rows: Vec<RowChange> = Vec::new();
         let mut sum = Digest::default();
         self.index.scan(&[], END_NAME, &mut |name, row| {
@@ -85,14 +74,13 @@ impl Store {
         self.index.sync()?;
         self.remove_rows(PAGE_KEYS_START, PAGE_KEYS_END)?;
         let parts = Parts::empty(&self.dir, REBUILD_HINT).with_rows(manifest.file, &rows, steps)?;
-        let head = StoreHead { manifest: manifest.clone(), summary: parts.summary(), is_pages_only: false };
-        self.commit(parts.pages().iter().map(page_row), vec![head.row()], steps)?;
-        Ok(parts)
+        let head = StoreHead { manifest, summary: parts.summary(), is_pages_only: true };
+        self.commit(parts.pages().iter().map(page_row), head.row(), steps)
     }
 
-    /// Removes the rows of all parts but the ledger's own record.
+    /// Removes the rows of the parts, and their manifest.
     pub(super) fn remove_legacy_rows(&self) -> Result<(), Fault> {
-        self.remove_rows(&[LEDGER_TABLE + 1], END_NAME)
+        self.remove_rows(&[], PAGE_KEYS_START)
     }
 
     fn remove_rows(&self, from: &[u8], until: &[u8]) -> Result<(), Fault> {

@@ -348,10 +348,6 @@ impl Parts {
     }
 
     /// The bytes of the part with this name, if there is one.
-    pub(crate) fn find(&self, name: &[u8]) -> Result<Option<Vec<u8>>, Fault> {
-        self.find_in(name, BlockKind::Record, &Blocks::UNCACHED)
-    }
-
     pub(super) fn find_in(
         &self,
         name: &[u8],
@@ -361,11 +357,6 @@ impl Parts {
         let Some(location) = self.locate_in(name, blocks)? else { return Ok(None) };
         let part = blocks.get(kind, location.file, location.offset, || self.read(name, location))?;
         Ok(Some(Arc::unwrap_or_clone(part)))
-    }
-
-    /// The bytes of a part that must be there.
-    pub(crate) fn get(&self, name: &[u8]) -> Result<Vec<u8>, Fault> {
-        self.find(name)?.ok_or_else(|| self.gone(name))
     }
 
     pub(super) fn gone(&self, name: &[u8]) -> Fault {

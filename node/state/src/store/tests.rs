@@ -2,9 +2,12 @@
 
 use super::*;
 use crate::LogId;
+use crate::store::block_id::{Block, BlockKind};
+use crate::store::blocks::Blocks;
 use crate::store::parts::MAX_SMALL_FILES;
 use crate::tests::{copy_dir, memory_dir};
 use ledger::digest::Digest;
+use ledger::state::LEDGER_TABLE;
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,7 +25,7 @@ fn open(dir: &Path) -> Store {
             opened => break opened.expect("open"),
         }
     };
-    if store.index.get(END_NAME).expect("read").is_some() {
+    if store.index.get(HEAD_KEY).expect("read").is_some() {
         stored_parts(&store).expect("whole");
     }
     store
@@ -39,9 +42,24 @@ fn stored_parts(store: &Store) -> Result<Rows, Fault> {
     Ok(found)
 }
 
+/// The manifest of the last checkpoint, or an empty one.
+fn manifest(store: &Store) -> Manifest {
+    let head: Option<StoreHead> = store.read_checked_row(HEAD_KEY, "head").expect("read");
+    head.map(|head| head.manifest).unwrap_or_default()
+}
+
+/// Replaces the head by the rows that version 0.1.0 has written.
+fn write_legacy_rows(store: &Store, rows: &Rows) {
+    let location = |name| store.parts().locate(name).expect("read").map(|location| codec::encode(&location));
+    let mut changes: Vec<KvChange> = rows.keys().map(|name| (name.clone(), location(name))).collect();
+    changes.push((END_NAME.to_vec(), Some(with_checksum(codec::encode(&manifest(store))))));
+    changes.push((HEAD_KEY.to_vec(), None));
+    store.index.write_batch(changes).expect("written");
+}
+
 /// Writes these parts as the next checkpoint, and notes them in a map.
 fn write(store: &Store, rows: &mut Rows, parts: &[(u8, Option<Vec<u8>>)]) {
-    let last = store.legacy_manifest().unwrap_or_default();
+    let last = manifest(store);
     let log = Some(LogId { term: 1, node: 1, index: last.applied.index() + 1 });
     let mut checkpoint =
         store.begin_checkpoint(&last, &Applied { log, ..Applied::default() }).expect("begun");
@@ -89,12 +107,13 @@ fn what_was_written_last_is_held_and_files_without_it_are_removed() {
 }
 
 #[test]
-fn a_lost_row_and_a_claim_that_lies_are_found() {
+fn legacy_rows_are_migrated_only_if_they_add_up() {
     let dir = memory_dir();
     let mut rows = Rows::new();
     let store = open(dir.path());
     write(&store, &mut rows, &[(1, Some(vec![1; 100])), (2, Some(vec![2; 100]))]);
-    let manifest = store.legacy_manifest().expect("a manifest");
+    let manifest = manifest(&store);
+    write_legacy_rows(&store, &rows);
     let row = store.index.get(&[1]).expect("read");
     let put =
         |name: &[u8], row: Option<Vec<u8>>| store.index.write_batch(vec![(name.to_vec(), row)]).expect("put");
@@ -103,7 +122,9 @@ fn a_lost_row_and_a_claim_that_lies_are_found() {
     put(&[1], None);
     assert!(refused().contains("do not have the digest of index 1"), "{}", refused());
     put(&[1], row);
-    assert!(stored_parts(&store).expect("the rows of older programs make the page again") == rows);
+    assert!(stored_parts(&store).expect("the rows make the page again") == rows);
+    assert_eq!([END_NAME, &[1]].map(|name| store.index.get(name).expect("read")), [None, None]);
+    write_legacy_rows(&store, &rows);
     let other = Manifest { digest: manifest.digest.plus(Digest::of(b"more", b"")), ..manifest };
     let bytes = codec::encode(&other);
     put(END_NAME, Some(bytes.clone()));
@@ -118,13 +139,14 @@ fn a_list_of_keys_counts_only_with_its_owner() {
         let dir = memory_dir();
         let store = open(dir.path());
         store.keys.mark_complete();
-        write(&store, &mut Rows::new(), &[(1, Some(vec![1; 100]))]);
+        let mut rows = Rows::new();
+        write(&store, &mut rows, &[(1, Some(vec![1; 100]))]);
         if !has_owner {
             std::fs::remove_file(dir.path().join("keys/0000000001.owner")).expect("removed");
         }
         if !has_head {
             // Version 0.1.0 writes neither heads nor keys.
-            store.index.write_batch(vec![(HEAD_KEY.to_vec(), None)]).expect("removed");
+            write_legacy_rows(&store, &rows);
         }
         // The first start may crash before it looks at the keys.
         store.recover(&Steps::default()).expect("whole");
@@ -151,7 +173,7 @@ fn own_record(level: u16) -> Vec<u8> {
 }
 
 #[test]
-fn pages_find_thousands_of_parts_and_from_level_4_on_sled_has_only_them() {
+fn pages_find_thousands_of_parts_and_sled_has_only_them() {
     let dir = memory_dir();
     let mut rows = Rows::new();
     let mut rng = SmallRng::seed_from_u64(2);
@@ -184,7 +206,11 @@ fn pages_find_thousands_of_parts_and_from_level_4_on_sled_has_only_them() {
         }
         let parts = store.parts();
         let name = [5, rng.random_range(0..8), rng.random()];
-        assert_eq!(parts.find(&name).expect("whole").as_ref(), rows.get(&name[..]), "round {round}");
+        assert_eq!(
+            parts.find_in(&name, BlockKind::Record, &Blocks::UNCACHED).expect("whole").as_ref(),
+            rows.get(&name[..]),
+            "round {round}"
+        );
         for table in 0..9 {
             let last = rows.keys().rfind(|name| name[0] == table);
             assert_eq!(
@@ -199,7 +225,7 @@ fn pages_find_thousands_of_parts_and_from_level_4_on_sled_has_only_them() {
             Ok(())
         };
         store.index.scan(&[], END_NAME, &mut count).expect("read");
-        assert_eq!(in_sled, if round < 10 { rows.len() } else { 1 }, "round {round}");
+        assert_eq!(in_sled, 0, "round {round}");
         assert!(stored_parts(&store).expect("whole") == rows, "round {round}");
     }
     let pages = store.parts().pages().len();
@@ -233,7 +259,7 @@ fn files_that_sled_has_forgotten_are_entered_again() {
     drop(store);
     revert_index(dir.path(), old.path());
     let store = open(dir.path());
-    assert_eq!(store.legacy_manifest().expect("a manifest").applied.index(), 3);
+    assert_eq!(manifest(&store).applied.index(), 3);
     assert!(stored_parts(&store).expect("whole") == rows);
 }
 

@@ -1,6 +1,6 @@
 //! Writes a checkpoint, and compacts the files of earlier ones.
 
-use super::{Manifest, Store, StoreHead, legacy, page_row};
+use super::{Manifest, Store, StoreHead, page_row};
 use crate::files::with_checksum;
 use crate::miss::{OnMiss, overlap, retry_blocking};
 use crate::store::parts::{END_NAME, PartVisitor, PartWriter, Parts, Trailers};
@@ -10,7 +10,6 @@ use ledger::codec;
 use ledger::state::{LEDGER_TABLE, Part};
 use std::ops::ControlFlow;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 /// One compaction may write this number of bytes, plus twice the size of the checkpoint before it.
 const BASE_COMPACTION_BYTES: u64 = 256 << 20;
@@ -22,8 +21,8 @@ pub(crate) struct CheckpointWriter<'a> {
     store: &'a Store,
     writer: PartWriter,
     manifest: Manifest,
-    /// True if no older program can open the store after it.
-    is_pages_only: bool,
+    /// True once its parts are compressed.
+    is_compressed: bool,
 }
 
 impl Store {
@@ -35,12 +34,7 @@ impl Store {
     ) -> Result<CheckpointWriter<'_>, Fault> {
         let manifest = Manifest { applied: applied.clone(), digest: last.digest, file: last.file + 1 };
         let writer = PartWriter::create(self.parts(), manifest.file)?;
-        Ok(CheckpointWriter {
-            store: self,
-            writer,
-            manifest,
-            is_pages_only: self.is_pages_only.load(Ordering::Relaxed),
-        })
+        Ok(CheckpointWriter { store: self, writer, manifest, is_compressed: false })
     }
 
     /// Copies all parts of a state into an empty store. `source` passes them to a visitor. A large state takes several
@@ -54,9 +48,10 @@ impl Store {
         let mut open = Some(self.begin_checkpoint(&Manifest::default(), applied)?);
         source(&mut |name, bytes| {
             if let Some(full) = open.take_if(|checkpoint| checkpoint.writer.is_full()) {
+                let is_compressed = full.is_compressed;
                 let next = open.insert(self.begin_checkpoint(&full.finish(steps)?, applied)?);
-                if next.is_pages_only {
-                    next.writer.enable_compression()?;
+                if is_compressed {
+                    next.compress()?;
                 }
             }
             open.as_mut().expect("the writer is open until it is finished").write_part(name, Some(bytes))
@@ -117,22 +112,26 @@ impl CheckpointWriter<'_> {
     pub(crate) fn write_part(&mut self, name: &[u8], bytes: Option<&[u8]>) -> Result<(), Fault> {
         let Some(bytes) = bytes else { return self.writer.remove(name) };
         self.writer.write_part(name, bytes, self.manifest.applied.index())?;
-        if name == [LEDGER_TABLE] && legacy::is_pages_only(bytes) {
-            self.is_pages_only = true;
-            self.writer.enable_compression()?;
+        if name == [LEDGER_TABLE] && allows_compression(bytes) {
+            self.compress()?;
         }
         Ok(())
     }
 
+    fn compress(&mut self) -> Result<(), Fault> {
+        self.is_compressed = true;
+        self.writer.enable_compression()
+    }
+
     /// Makes the checkpoint durable and current. Then removes files without live parts.
     pub(crate) fn finish(self, steps: &Steps) -> Result<Manifest, Fault> {
-        let CheckpointWriter { store, writer, manifest, is_pages_only } = self;
+        let CheckpointWriter { store, writer, manifest, .. } = self;
         let head_of = |parts: &Parts| {
             let summary = parts.summary();
             StoreHead {
                 manifest: Manifest { digest: summary.digest, ..manifest.clone() },
                 summary,
-                is_pages_only,
+                is_pages_only: true,
             }
         };
         // Each file ends with the rows that commit it, so that a start can replay its entry into sled.
@@ -154,16 +153,18 @@ impl CheckpointWriter<'_> {
         written.publish()?;
         steps.at("checkpoint renamed");
 
-        let legacy_rows = written
-            .changes
-            .iter()
-            .filter(|(name, _)| !is_pages_only || name[..] == [LEDGER_TABLE])
-            .map(|(name, row)| legacy::row(name, row.map(|row| row.location)));
         let page_rows = written.parts.pages().iter().filter(|page| page.file == manifest.file).map(page_row);
-        store.commit(legacy_rows.chain(page_rows), head.rows(), steps)?;
-        store.set_current_parts(Arc::new(written.parts), is_pages_only)?;
+        store.commit(page_rows, head.row(), steps)?;
+        store.set_current_parts(Arc::new(written.parts))?;
         Ok(head.manifest)
     }
+}
+
+/// True if the ledger's own record has the rule level from which parts are compressed.
+fn allows_compression(ledger_part: &[u8]) -> bool {
+    let mut ledger = ledger::State::new();
+    ledger.load_part(&[LEDGER_TABLE], ledger_part).is_ok()
+        && ledger.rule_level() >= ledger::level::PAGED_CHECKPOINTS
 }
 
 /// The bytes of parts, or none for a removed one. Their evicted records are read in parallel.

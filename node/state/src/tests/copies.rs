@@ -76,7 +76,7 @@ fn count_of(snapshot: &Snapshot) -> usize {
 #[test]
 fn a_node_gets_only_the_parts_that_it_lacks_and_others_spare_the_leader() {
     let log = log(61);
-    // Before the rule level that ends the legacy rows, across it, and after it.
+    // Before the rule level that compresses the parts, across it, and after it.
     for (own_index, sent) in [(10, 40), (40, 100), (100, 125)] {
         let (_leader, leader) = replayed(&log, sent);
         let (root, state) = replayed(&log, own_index);
@@ -333,20 +333,11 @@ fn no_copy_of_the_ledger_stays_on_the_node() {
     save(&state, None, backups.path());
     save(&state, Some(10), backups.path());
     assert!(copies().is_empty(), "{:?}", copies());
-    // The file for an older program gets its name after its snapshot was removed.
-    let late = state.build_snapshot().and_then(|built| built.as_single_file()).expect("a file").path;
-    let bytes = std::fs::read(&late).expect("read");
-    for upto in [30, 40, 50] {
-        std::fs::write(&late, &bytes).expect("written");
-        log.replay(&state, upto).and_then(|()| state.build_snapshot()).expect("snapshot");
-    }
-    assert!(copies().is_empty(), "{:?}", copies());
     let snapshot = state.build_snapshot().expect("snapshot");
     for (_, path) in files_named(&snapshot.path.join("parts"), "") {
         let length = std::fs::read(&path).expect("a file").len();
         std::fs::write(&path, vec![0; length]).expect("corrupted");
     }
     assert!(BackupStream::open(&snapshot, None, "cluster".into(), 1, Stamp(0), None).is_err());
-    assert!(snapshot.as_single_file().is_err());
     assert!(copies().is_empty(), "{:?}", copies());
 }

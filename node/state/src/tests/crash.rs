@@ -168,7 +168,7 @@ fn an_installed_snapshot_replaces_the_state_and_names_the_gap() {
     state.checkpoint().expect("checkpoint");
     log.replay(&state, 35).expect("apply");
     let part = state.receive_path(&sent.id);
-    std::fs::copy(sent.as_single_file().expect("a file").path, &part).expect("received");
+    std::fs::copy(single_file(&sent).expect("a file"), &part).expect("received");
     let installed = state.install_snapshot(&part).expect("install");
     assert_eq!((&installed.applied, &state.applied()), (&sent.applied, &sent.applied));
     assert!(!part.exists() && installed.path.exists());

@@ -180,7 +180,7 @@ fn a_snapshot_that_is_damaged_or_of_another_cluster_is_not_installed() {
     let (_leader, source) = replayed(&log, 50);
     let (follower_dir, state) = replayed(&log, 10);
     let sent = source.build_snapshot().expect("snapshot");
-    let bytes = std::fs::read(sent.as_single_file().expect("a file").path).expect("snapshot");
+    let bytes = std::fs::read(single_file(&sent).expect("a file")).expect("snapshot");
     let mut rng = SmallRng::seed_from_u64(9);
     let part = state.receive_path("../../../etc/passwd");
     assert_eq!(

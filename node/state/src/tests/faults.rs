@@ -187,7 +187,7 @@ fn whoever_reads_damage_from_the_disk_ends_the_state() {
             std::fs::write(&path, vec![0; length]).expect("corrupted");
         }
         let watcher = state.fault();
-        let unsent = snapshot.as_single_file().expect_err("a part is gone").to_string();
+        let unsent = single_file(&snapshot).expect_err("a part is gone").to_string();
         assert!(unsent.contains("not the part that was written"), "{unsent}");
         let fault = match is_read_by_rules {
             false => state.check_disk(&|_| true).map(drop),
@@ -277,22 +277,19 @@ fn an_older_snapshot_is_not_installed() {
     let old = state.build_snapshot().expect("snapshot");
     log.replay(&state, 21).expect("apply");
     let part = state.receive_path("old");
-    std::fs::copy(old.as_single_file().expect("a file").path, &part).expect("received");
+    std::fs::copy(single_file(&old).expect("a file"), &part).expect("received");
     let fault = state.install_snapshot(&part).expect_err("older");
     assert!(matches!(fault, Fault::Corrupt { .. }), "{fault}");
     assert!(fault.to_string().contains("a snapshot at 20, but entries up to 21"), "{fault}");
     assert_eq!(state.applied(), log.at(21), "nothing was changed");
     let same = state.build_snapshot().expect("snapshot");
-    std::fs::copy(same.as_single_file().expect("a file").path, &part).expect("received");
+    std::fs::copy(single_file(&same).expect("a file"), &part).expect("received");
     state.install_snapshot(&part).expect("the same state once more");
     // As new as ours, but of another history.
     let other_log = TestLog::random(49, SHAPE);
     let (_other_root, other) = replayed(&other_log, 21);
-    std::fs::copy(
-        other.build_snapshot().and_then(|built| built.as_single_file()).expect("snapshot").path,
-        &part,
-    )
-    .expect("received");
+    std::fs::copy(other.build_snapshot().and_then(|built| single_file(&built)).expect("snapshot"), &part)
+        .expect("received");
     let fault = state.install_snapshot(&part).expect_err("another history");
     assert!(matches!(fault, Fault::Diverged { index: 21, .. }), "{fault}");
     log.assert_replays_to_end(&state, "after refusals");

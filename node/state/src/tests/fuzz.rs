@@ -77,7 +77,7 @@ fn written() -> tempfile::TempDir {
     let state = State::open(root.path(), small_settings()).expect("open");
     for upto in [4, 12] {
         log.replay(&state, upto).expect("apply");
-        state.build_snapshot().and_then(|built| built.as_single_file()).expect("snapshot");
+        state.build_snapshot().and_then(|built| single_file(&built)).expect("snapshot");
     }
     root
 }

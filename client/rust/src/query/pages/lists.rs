@@ -330,9 +330,7 @@ impl PagedQuestion for pb::ListMovementsRequest {
         channel: Channel,
         limit: Duration,
     ) -> Result<Page<Self::Row>, tonic::Status> {
-        let with_local = self.with_local;
         let answer = querying(channel).list_movements(client.request(self, limit)).await?.into_inner();
-        check_with_local(with_local, &answer)?;
         Ok((answer.header, answer.movements, answer.next_page_token))
     }
 }

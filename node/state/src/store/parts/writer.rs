@@ -64,7 +64,6 @@ pub(crate) struct PartWriter {
 /// Newer parts whose file is durable, but still has its temporary name.
 pub(crate) struct UnpublishedParts {
     pub(crate) parts: Parts,
-    pub(crate) changes: Vec<RowChange>,
     path: PathBuf,
 }
 
@@ -156,7 +155,7 @@ impl PartWriter {
         self.writer.finish()?;
         let path = parts.files.path(self.number);
         parts.files.open_at(self.number, &path.with_extension("tmp"), parts.hint)?;
-        Ok(UnpublishedParts { parts, changes: self.changes, path })
+        Ok(UnpublishedParts { parts, path })
     }
 }
 
