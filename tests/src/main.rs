@@ -10,11 +10,11 @@ use tracing_subscriber::util::SubscriberInitExt;
 #[derive(Parser)]
 struct Command {
     #[command(subcommand)]
-    transaction_type: TransactionType,
+    action: Action,
 }
 
 #[derive(Subcommand)]
-enum TransactionType {
+enum Action {
     Sim(tests::sim::command::Sim),
     Chaos(tests::chaos::command::Chaos),
     Power(tests::power::Power),
@@ -27,9 +27,9 @@ fn main() -> ExitCode {
         let lines = tracing_subscriber::fmt().with_max_level(LevelFilter::TRACE).without_time();
         lines.with_ansi(false).with_writer(std::io::stderr).finish().with(filter).init();
     }
-    match Command::parse().transaction_type {
-        TransactionType::Sim(sim) => sim.run(),
-        TransactionType::Chaos(chaos) => chaos.run(),
-        TransactionType::Power(power) => power.run(),
+    match Command::parse().action {
+        Action::Sim(sim) => sim.run(),
+        Action::Chaos(chaos) => chaos.run(),
+        Action::Power(power) => power.run(),
     }
 }

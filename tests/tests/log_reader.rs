@@ -93,19 +93,19 @@ fn shell(line: &str) -> CommandOutput {
 #[test]
 fn a_command_without_an_output_reader_ends_silently() {
     run(async |_| {
-        for transaction_type in [
+        for arguments in [
             &["scheme", "openings", "--from", "2026-12-18", "2026"][..],
             &["scheme", "areas"],
             &["config", "show"],
         ] {
             let (reader, writer) = std::io::pipe().expect("a pipe");
             drop(reader);
-            let output = program::command(transaction_type).stdout(writer).output().expect("it runs");
+            let output = program::command(arguments).stdout(writer).output().expect("it runs");
             // The exit code of a program that was ended by SIGPIPE.
             assert_eq!(
                 (output.status.code(), output.stderr.as_slice()),
                 (Some(141), &b""[..]),
-                "{transaction_type:?}"
+                "{arguments:?}"
             );
         }
         let full = shell("$GONGJI scheme areas > /dev/full");

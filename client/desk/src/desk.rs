@@ -11,22 +11,17 @@ use crate::workflow::Workflow;
 use client::trust::{Job, Name, Purpose};
 use client::{Client, Keyring};
 use identity::PersonKey;
-use parking_lot::{Mutex, RwLock};
+use parking_lot::RwLock;
 use program::monitor::{Counters, PROBE_TIMEOUT, Probe, counters};
 use program::tr;
 use program::{CliError, Exit};
-use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, Instant};
 use tokio::sync::Semaphore;
 
 /// The classes of HTTP statuses, from 200 on.
 pub const STATUS_CLASSES: [&str; 4] = ["2xx", "3xx", "4xx", "5xx"];
-
-/// The time in which the log gets a warning only once.
-const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The login under which the desk asks the ledger for itself. Its own name has no rights.
 const PROBE_LOGIN: &str = "health-check";
@@ -45,8 +40,6 @@ pub struct Desk {
     pub(crate) payees: KnownPayees,
     /// Held while a risk report is made, because each one keeps a sum for every patient of a month.
     pub(crate) risk_report: tokio::sync::Mutex<()>,
-    /// The time of the last warning about each subject.
-    warned: Mutex<HashMap<String, Instant>>,
     credentials: RwLock<Arc<Credentials>>,
     pub(crate) has_current_settings: AtomicBool,
     /// A permit for each connection that may still be accepted.
@@ -77,7 +70,6 @@ impl Desk {
             downloads: Downloads::new(&settings.data_dir),
             payees: KnownPayees::default(),
             risk_report: Default::default(),
-            warned: Mutex::default(),
             person_key,
             console_files,
             credentials: RwLock::new(Arc::new(credentials)),
@@ -184,13 +176,6 @@ impl Desk {
                 tracing::error!(why = %error.summary(), "the settings are not reloaded; the former ones stay in force")
             }
         }
-    }
-
-    /// True unless the log has just had a warning about this subject.
-    pub(crate) fn may_warn(&self, subject: String) -> bool {
-        let mut warned = self.warned.lock();
-        warned.retain(|_, at| at.elapsed() < WARNING_INTERVAL);
-        !warned.contains_key(&subject) && warned.insert(subject, Instant::now()).is_none()
     }
 
     pub(crate) fn credentials(&self) -> Arc<Credentials> {

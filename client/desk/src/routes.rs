@@ -110,12 +110,11 @@ async fn check_key(desk: &Desk, clerk: &Clerk) -> Result<()> {
     let Some(key) = &desk.person_key else { return Ok(()) };
     let client = desk.client.on_behalf_of(&clerk.ledger_name());
     let Some(fault) = key_check::fault_of(key, &client).await? else { return Ok(()) };
-    if desk.may_warn("person key".into()) {
-        tracing::error!(
-            ?fault,
-            "the ledger does not have the desk's pseudonymisation key, so identity numbers are refused"
-        );
-    }
+
+    tracing::error!(
+        ?fault,
+        "the ledger does not have the desk's pseudonymisation key, so identity numbers are refused"
+    );
     let text = || match fault {
         KeyFault::NoneRecorded => {
             tr!(

@@ -4,6 +4,7 @@ use crate::desk::Desk;
 use crate::monitor;
 use crate::routes::{self, Peer};
 use axum::Router;
+use futures::StreamExt;
 use futures::future::BoxFuture;
 use hyper::Request;
 use hyper::body::Incoming;
@@ -12,11 +13,11 @@ use hyper::service::{Service, service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::server::graceful::{GracefulShutdown, Watcher};
 use hyper_util::service::TowerToHyperService;
-use std::net::IpAddr;
+use program::listener::{self, Accepted};
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::net::{TcpListener, TcpStream};
-use tokio::time::{sleep, timeout};
+use tokio::net::TcpListener;
+use tokio::time::timeout;
 
 /// The timeout of a handshake. Meanwhile a person may have to choose a certificate, and type its PIN.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(60);
@@ -26,8 +27,6 @@ const HEAD_TIMEOUT: Duration = Duration::from_secs(75);
 const BUSY_HEAD_TIMEOUT: Duration = Duration::from_secs(5);
 /// The limit of the head of a request. A sign-on proxy may pass large cookies on.
 const MAX_HEAD_BYTES: usize = 64 << 10;
-/// The backoff after a connection could not be accepted.
-const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 /// The time that requests have to end when the desk stops. The next process goes on with items that are being sent.
 const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -70,22 +69,15 @@ impl Desk {
     /// Accepts connections for ever. Those beyond the limit wait in the queue of the operating system.
     async fn accept(self: &Arc<Self>, listener: TcpListener, shutdown: &GracefulShutdown) {
         let router = routes::router(self.clone());
-        loop {
-            let (stream, peer) = match listener.accept().await {
-                Ok(accepted) => accepted,
-                Err(why) => {
-                    tracing::warn!(%why, "a connection cannot be accepted");
-                    sleep(ACCEPT_BACKOFF).await;
-                    continue;
-                }
-            };
-            if self.connections.available_permits() == 0 && self.may_warn("full".into()) {
+        let mut connections = listener::connections(listener);
+        while let Some(accepted) = connections.next().await {
+            if self.connections.available_permits() == 0 {
                 tracing::warn!(
                     "all connections are in use, and further browsers wait: raise max_connections"
                 );
             }
             let permit = self.connections.clone().acquire_owned().await;
-            let connection = self.clone().converse(stream, peer.ip(), router.clone(), shutdown.watcher());
+            let connection = self.clone().converse(accepted, router.clone(), shutdown.watcher());
             tokio::spawn(async move {
                 connection.await;
                 drop(permit);
@@ -94,18 +86,16 @@ impl Desk {
     }
 
     /// Serves one connection.
-    async fn converse(self: Arc<Self>, stream: TcpStream, address: IpAddr, router: Router, watcher: Watcher) {
-        // Without this, answers are only slower.
-        stream.set_nodelay(true).ok();
+    async fn converse(self: Arc<Self>, accepted: Accepted, router: Router, watcher: Watcher) {
+        let address = accepted.address;
         let certificate = self.credentials().certificate.clone();
-        let handshake = certificate.accept(stream);
-        let stream = match timeout(HANDSHAKE_TIMEOUT, handshake).await {
-            Ok(Ok(stream)) => stream,
-            // Browsers and load balancers open connections that they never use.
-            Ok(Err(why)) if why.kind() == std::io::ErrorKind::InvalidData => {
+        let stream = match accepted.handshake(HANDSHAKE_TIMEOUT, |stream| certificate.accept(stream)).await {
+            Ok(Some(stream)) => stream,
+            Err(why) if why.kind() == std::io::ErrorKind::InvalidData => {
                 return tracing::warn!(peer = %address, %why, "a TLS handshake has failed");
             }
-            Ok(Err(_)) | Err(_) => return,
+            // Browsers give up connections that they no longer need.
+            Ok(None) | Err(_) => return,
         };
 
         let (_, session) = stream.get_ref();

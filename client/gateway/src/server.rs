@@ -12,6 +12,7 @@ use axum::http::{HeaderValue, Method, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use bytes::{Bytes, BytesMut};
 use client::KeyStatus;
+use futures::StreamExt;
 use futures::future::BoxFuture;
 use http_body_util::BodyExt;
 use hyper::body::{Body as _, Incoming};
@@ -19,6 +20,7 @@ use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::conn::auto;
 use hyper_util::server::graceful::{GracefulShutdown, Watcher};
+use program::listener::{self, Accepted};
 use program::monitor::{self, GaugeReading, OPEN_METRICS};
 use program::tls::Stream;
 use std::convert::Infallible;
@@ -27,9 +29,9 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::TcpListener;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::time::{Instant, timeout_at};
 
 /// The timeout from a connection to the head of its first request.
 const FIRST_REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
@@ -38,8 +40,6 @@ const BODY_TIMEOUT: Duration = Duration::from_secs(60);
 /// The longest time between two requests of a connection. Programs of hospitals keep theirs open, and some cannot
 /// cope with a connection that ends just when they need it.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(3_600);
-/// The backoff after a connection could not be accepted.
-const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 /// The limit of the head of a request.
 const MAX_HEAD_BYTES: usize = 400 << 10;
 /// The number of connections beyond `max_connections` that get a refusal. Further ones are closed at once.
@@ -83,7 +83,7 @@ impl Gateway {
         self: Arc<Self>,
         listener: TcpListener,
         monitoring: Option<TcpListener>,
-        mut stop: BoxFuture<'_, ()>,
+        stop: BoxFuture<'_, ()>,
     ) {
         // The first patient must not be taken for one without donors because of another key.
         self.refresh_checks().await;
@@ -93,33 +93,19 @@ impl Gateway {
         let shutdown = GracefulShutdown::new();
         let stopping = watch::Sender::new(());
 
-        loop {
-            let accepted = tokio::select! {
-                accepted = listener.accept() => accepted,
-                () = &mut stop => break,
-            };
-            match accepted {
-                Ok((stream, peer)) => {
-                    let permit = server.connections.clone().try_acquire_owned().ok();
-                    let watcher = shutdown.watcher();
-                    let stopping = stopping.subscribe();
-                    tokio::spawn(server.clone().serve_connection(
-                        stream,
-                        peer.ip(),
-                        permit,
-                        watcher,
-                        stopping,
-                    ));
-                }
-                Err(why) => {
-                    tracing::warn!(%why, "a connection cannot be accepted");
-                    sleep(ACCEPT_BACKOFF).await;
-                }
-            }
+        let mut connections = listener::connections(listener).take_until(stop);
+        while let Some(accepted) = connections.next().await {
+            let permit = server.connections.clone().try_acquire_owned().ok();
+            tokio::spawn(server.clone().serve_connection(
+                accepted,
+                permit,
+                shutdown.watcher(),
+                stopping.subscribe(),
+            ));
         }
 
         // Load balancers see at once that they must use another gateway.
-        drop((listener, stopping));
+        drop((connections, stopping));
         monitoring.iter().chain([&watching]).for_each(tokio::task::JoinHandle::abort);
         shutdown.shutdown().await;
         // Requests go on after their hospitals have hung up, so this waits for all their permits.
@@ -160,12 +146,12 @@ impl Server {
     /// Serves a connection. Without a permit, it gets only a refusal.
     async fn serve_connection(
         self: Arc<Self>,
-        stream: TcpStream,
-        peer: IpAddr,
+        accepted: Accepted,
         permit: Option<OwnedSemaphorePermit>,
         watcher: Watcher,
         mut stopping: watch::Receiver<()>,
     ) {
+        let peer = accepted.address;
         let refused =
             |refusal, cause: Option<&str>| self.gateway.monitor.refused(refusal, Some(peer), None, cause);
         let is_overflow = permit.is_none();
@@ -173,8 +159,6 @@ impl Server {
             refused(Refusal::Connections, None);
         }
         let Some(_permit) = permit.or_else(|| self.overflow.clone().try_acquire_owned().ok()) else { return };
-        // Without this, answers are only slower.
-        stream.set_nodelay(true).ok();
 
         let has_request = Arc::new(AtomicBool::new(false));
         let server = self.clone();
@@ -186,7 +170,7 @@ impl Server {
         });
         let served = async {
             let stream = tokio::select! {
-                stream = self.handshake(stream, peer) => stream,
+                stream = self.handshake(accepted) => stream,
                 _ = stopping.changed() => None,
             };
             let Some(stream) = stream else { return };
@@ -212,14 +196,14 @@ impl Server {
     }
 
     /// Makes the TLS handshake, if the gateway has a certificate.
-    async fn handshake(&self, stream: TcpStream, peer: IpAddr) -> Option<Box<dyn Stream>> {
+    async fn handshake(&self, accepted: Accepted) -> Option<Box<dyn Stream>> {
         let Some(certificate) = self.gateway.credentials().certificate.clone() else {
-            return Some(Box::new(stream));
+            return Some(Box::new(accepted.stream));
         };
-        // Load balancers connect and hang up without a byte, which is no failed handshake.
-        stream.peek(&mut [0]).await.ok().filter(|count| *count > 0)?;
-        match certificate.accept(stream).await {
-            Ok(stream) => Some(Box::new(stream)),
+        let peer = accepted.address;
+        // The timeout of the first request ends a slow handshake earlier.
+        match accepted.handshake(IDLE_TIMEOUT, |stream| certificate.accept(stream)).await {
+            Ok(stream) => Some(Box::new(stream?)),
             Err(why) => {
                 self.gateway.monitor.refused(Refusal::Tls, Some(peer), None, Some(&why.to_string()));
                 None
@@ -371,6 +355,7 @@ mod tests {
     use super::*;
     use crate::settings::Settings;
     use tokio::io::AsyncReadExt;
+    use tokio::net::TcpStream;
 
     /// A sandbox whose ledger is a port that nobody answers.
     async fn server() -> (Arc<Server>, TcpListener) {
@@ -404,7 +389,12 @@ mod tests {
         let permit = server.connections.clone().try_acquire_owned().ok();
         server
             .clone()
-            .serve_connection(stream, peer.ip(), permit, shutdown.watcher(), stopping.subscribe())
+            .serve_connection(
+                Accepted { stream, address: peer.ip() },
+                permit,
+                shutdown.watcher(),
+                stopping.subscribe(),
+            )
             .await;
         assert_eq!(hospital.read(&mut [0]).await.expect("an end"), 0);
 

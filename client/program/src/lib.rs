@@ -6,7 +6,7 @@
 //! * [`monitor`] has what the ports for health checks and metrics share.
 //! * [`help`] parses the command line, with help and errors in the language of the user.
 //! * [`i18n`] translates what people read, with [`tr!`].
-//! * [`tls`] connects with programs that are not ours, and [`pages`] serves the files of the browsers.
+//! * [`listener`] accepts connections, [`tls`] connects with programs that are not ours, and [`pages`] serves the files of the browsers.
 //! * [`files`] writes files atomically.
 //! * [`removed`] has the names that a release has removed, with their successors.
 //! * [`text`] decodes the files that people have saved.
@@ -19,6 +19,7 @@ mod error;
 pub mod files;
 pub mod help;
 pub mod i18n;
+pub mod listener;
 pub mod log;
 pub mod mask;
 pub mod monitor;

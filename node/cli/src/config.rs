@@ -16,6 +16,7 @@ use keys::{KEYS, Key, ValueKind};
 use program::i18n::chinese;
 use program::log::{LogFormat, parse_filter};
 use program::settings::invalid_value;
+use proto::provinces::NODE_IDS_PER_PROVINCE;
 use proto::provinces::province;
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
@@ -23,8 +24,6 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// A node id is the province's code times this number, plus the incarnation.
-pub const IDS_PER_PROVINCE: u64 = 1_000_000;
 /// The default election timeout is at least this number of heartbeats.
 const MIN_DEFAULT_ELECTION_HEARTBEATS: u32 = 3;
 const MIN_LOG_CHUNK_BYTES: u64 = 1 << 20;
@@ -216,11 +215,11 @@ impl Config {
             Some(id) => (self.check_id_parts(id)?, "node"),
             None => (self.id_from_parts()?, "province"),
         };
-        let code = id / IDS_PER_PROVINCE;
+        let code = id / NODE_IDS_PER_PROVINCE;
         if province(code).is_none() {
             return Err(self.invalid(setting, tr!("{} is not a province code (11, 12 … 65, 66)", code)));
         }
-        if id.is_multiple_of(IDS_PER_PROVINCE) {
+        if id.is_multiple_of(NODE_IDS_PER_PROVINCE) {
             return Err(
                 self.invalid(setting, tr!("the last six digits, the incarnation, must be at least 1"))
             );
@@ -230,7 +229,9 @@ impl Config {
 
     /// Returns an id if the province and the incarnation agree with it, as far as they are set.
     fn check_id_parts(&self, id: u64) -> Result<u64, CliError> {
-        for (name, part) in [("province", id / IDS_PER_PROVINCE), ("incarnation", id % IDS_PER_PROVINCE)] {
+        for (name, part) in
+            [("province", id / NODE_IDS_PER_PROVINCE), ("incarnation", id % NODE_IDS_PER_PROVINCE)]
+        {
             if self.optional_count(name).is_some_and(|number| number != part) {
                 return Err(self.invalid(name, tr!("does not match the node id, which is given, too")));
             }
@@ -244,10 +245,10 @@ impl Config {
                 .next("gongji start --province 32 --data-dir DIR --new"));
         };
         let incarnation = self.optional_count("incarnation").unwrap_or(1);
-        if !(1..IDS_PER_PROVINCE).contains(&incarnation) {
+        if !(1..NODE_IDS_PER_PROVINCE).contains(&incarnation) {
             return Err(self.invalid("incarnation", tr!("must be from 1 to 999999")));
         }
-        Ok(province.saturating_mul(IDS_PER_PROVINCE).saturating_add(incarnation))
+        Ok(province.saturating_mul(NODE_IDS_PER_PROVINCE).saturating_add(incarnation))
     }
 
     /// A required value.

@@ -100,8 +100,8 @@ fn check_own_certificate(keyring: &Keyring, purpose: &Purpose) -> Result<(), Cli
     let keys = keyring.keys();
     let pair = keys.pair(purpose);
     let Err(refused) = keys.authorities().own(pair) else { return Ok(()) };
-    let cause = match refused.to_string() {
-        why if why.contains("revoked") => cause::REVOKED,
+    let cause = match refused {
+        _ if refused.is_revoked() => cause::REVOKED,
         _ if refused.was_good() => cause::EXPIRED,
         _ => cause::FOREIGN_AUTHORITY,
     };
@@ -348,7 +348,7 @@ async fn connect_tcp(address: &str) -> Result<TcpStream, CliError> {
 fn tls_error(address: &str, error: &io::Error) -> CliError {
     let next = match error.kind() {
         // A node without certificates answers in clear text, or not at all.
-        _ if error.to_string().contains("corrupt message") => {
+        _ if client::trust::is_not_tls(error) => {
             tr!("if the node was started with --insecure: --addr http://{address}", address)
         }
         io::ErrorKind::TimedOut | io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset => {
@@ -360,7 +360,7 @@ fn tls_error(address: &str, error: &io::Error) -> CliError {
         _ => "gongji cert show".into(),
     };
     // No other node will take this certificate either.
-    let is_revoked = error.to_string().contains("CertificateRevoked");
+    let is_revoked = client::trust::is_own_certificate_revoked(error);
     let exit = if is_revoked { Exit::NotAllowed } else { Exit::Unreachable };
     CliError { exit: exit.code(), ..step_error(address, tr!("TLS handshake"), error, next) }
 }

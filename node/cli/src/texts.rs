@@ -360,11 +360,11 @@ fn every_error_can_be_shown_in_chinese() {
 #[test]
 fn every_problem_of_a_field_can_be_shown_in_chinese() {
     // The problem of a field goes on where its name ends.
-    let transaction_types = ["is ", "has ", "does ", "looks ", "must ", "names ", "needs "];
+    let verbs = ["is ", "has ", "does ", "looks ", "must ", "names ", "needs "];
     let mut problems = BTreeSet::new();
     for text in sources("node/wire/src") {
         let strings = text.match_indices('"').filter_map(|(offset, _)| leading_string(&text[offset..]));
-        problems.extend(strings.filter(|text| transaction_types.iter().any(|verb| text.starts_with(verb))));
+        problems.extend(strings.filter(|text| verbs.iter().any(|verb| text.starts_with(verb))));
     }
     assert!(problems.len() > 30, "{problems:?}");
     problems.retain(|text| {

@@ -7,7 +7,7 @@
 
 use super::budget::GroupQueues;
 use super::unread::{ResponseBudgets, SMALL_BYTES, is_submission};
-use super::{Budget, ConnectionInfo, LogThrottle, Origin, Permit};
+use super::{Budget, ConnectionInfo, Origin, Permit};
 use crate::health::audit_log::AuditLog;
 use crate::health::durations::CallTimes;
 use crate::raft::NodeId;
@@ -16,7 +16,7 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use http_body::{Body as _, Frame};
 use http_body_util::{BodyExt, StreamBody};
-use parking_lot::Mutex;
+use program::log::Throttle;
 use proto::status;
 use proto::v1::Reason;
 use std::convert::Infallible;
@@ -59,7 +59,7 @@ pub(crate) struct LimitedRoutes {
     removed: Option<watch::Receiver<bool>>,
     /// Records administrative calls.
     audit_log: Option<Arc<AuditLog>>,
-    refusal_throttle: Arc<Mutex<LogThrottle>>,
+    refusal_throttle: Arc<Throttle<()>>,
 }
 
 impl LimitedRoutes {
@@ -216,7 +216,7 @@ impl Service<http::Request<Body>> for LimitedRoutes {
             // log with them.
             if let Some(admin_call) = &mut admin_call {
                 admin_call.outcome =
-                    self.refusal_throttle.lock().record().map(|count| format!("refused {count} times"));
+                    self.refusal_throttle.record(()).map(|count| format!("refused {count} times"));
             } else if refused.code() == tonic::Code::PermissionDenied {
                 self.record_forbidden(identity.as_ref(), path);
             }

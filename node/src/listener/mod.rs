@@ -48,7 +48,6 @@ mod budget;
 mod connection;
 mod group;
 mod http;
-mod log_throttle;
 mod sessions;
 mod tls;
 mod unread;
@@ -57,7 +56,6 @@ pub(crate) use admission::{LimitedRoutes, answers_full};
 pub(crate) use budget::{Budget, GroupQueues, Origin, Permit, RateLimiter};
 pub(crate) use connection::Connection;
 pub(crate) use http::serve;
-pub(crate) use log_throttle::LogThrottle;
 pub(crate) use sessions::{SESSION_LIFETIME, Sessions};
 pub(crate) use tls::TlsIdentity;
 
@@ -65,14 +63,15 @@ use crate::health::audit_log::AuditLog;
 use crate::trust::identity::Identity;
 use client::trust::Holder;
 use connection::{FIRST_BYTES_TIMEOUT, FirstBytesTimer};
-use futures::Stream;
+use futures::stream::BoxStream;
+use futures::{Stream, StreamExt};
 use group::Group;
-use log_throttle::RefusalThrottle;
+use program::listener::Accepted;
+use program::log::Throttle;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use std::io;
 use std::net::IpAddr;
 use std::sync::Arc;
-use std::time::Duration;
 use tls::TlsSession;
 use tokio::net::TcpListener;
 use tokio::task::{JoinError, JoinSet};
@@ -87,8 +86,6 @@ const FEW_CLIENT_CONNECTIONS: usize = 4_096;
 const MAX_PEER_CONNECTIONS: usize = 1_024;
 /// The maximum number of connections from browsers.
 const MAX_BROWSER_CONNECTIONS: usize = 128;
-/// The backoff after a connection could not be accepted.
-const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 
 /// The maximum number of connections at each port.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -160,12 +157,11 @@ pub(crate) fn connections(
     audit_log: Arc<AuditLog>,
 ) -> impl Stream<Item = Connection> + Send {
     let acceptor = Acceptor {
-        listener,
+        accepted: program::listener::connections(listener).boxed(),
         port_name,
         budget: Budget::new(max_connections),
         count: 0,
-        overload_throttle: LogThrottle::default(),
-        handshake_failures: RefusalThrottle::default(),
+        handshake_failures: Throttle::default(),
         tls,
         audit_log,
         handshakes: JoinSet::new(),
@@ -184,13 +180,13 @@ struct HandshakeError {
 
 /// Accepts the connections of one port, and runs their handshakes concurrently.
 struct Acceptor {
-    listener: TcpListener,
+    accepted: BoxStream<'static, Accepted>,
     port_name: &'static str,
     budget: Budget,
     /// The number of connections so far.
     count: u64,
-    overload_throttle: LogThrottle,
-    handshake_failures: RefusalThrottle,
+    /// Counts by address and error, so that a client that is refused all the time hides no other.
+    handshake_failures: Throttle<(IpAddr, String)>,
     tls: Option<TlsIdentity>,
     audit_log: Arc<AuditLog>,
     handshakes: JoinSet<Handshake>,
@@ -200,43 +196,31 @@ impl Acceptor {
     async fn next(&mut self) -> Connection {
         loop {
             let accepted = tokio::select! {
-                accepted = self.listener.accept() => accepted,
+                Some(accepted) = self.accepted.next() => accepted,
                 Some(finished) = self.handshakes.join_next() => match self.finish_handshake(finished) {
                     Some(connection) => return connection,
                     None => continue,
                 },
             };
-            let (stream, address) = match accepted {
-                Ok(accepted) => accepted,
-                Err(error) => {
-                    if let Some(times) = self.overload_throttle.record() {
-                        tracing::warn!(whom = self.port_name, %error, times, "connections cannot be accepted");
-                    }
-                    tokio::time::sleep(ACCEPT_BACKOFF).await;
-                    continue;
-                }
-            };
-
+            let address = accepted.address;
             self.count += 1;
-            let origin = Origin::new(address.ip(), self.count);
+            let origin = Origin::new(address, self.count);
             let Some(permit) = self.budget.try_acquire(origin, 1) else {
                 self.log_overload(origin);
                 continue;
             };
 
-            // If the connection is already broken, reading from it will fail.
-            stream.set_nodelay(true).ok();
             let opening = Some(FirstBytesTimer::start(FIRST_BYTES_TIMEOUT));
             let Some(tls) = &mut self.tls else {
-                let stream = Either::Left(stream);
+                let stream = Either::Left(accepted.stream);
                 let info = ConnectionInfo { origin, identity: Identity::Anyone };
                 return Connection { stream, is_http2: false, info, opening, permit };
             };
 
-            let handshake = tls.handshake(stream, &self.audit_log);
+            let handshake = tls.handshake(accepted, &self.audit_log);
             self.handshakes.spawn(async move {
                 let session = async { handshake?.await };
-                let session = session.await.map_err(|error| HandshakeError { from: address.ip(), error })?;
+                let session = session.await.map_err(|error| HandshakeError { from: address, error })?;
                 let Some(TlsSession { stream, holder, is_http2 }) = session else { return Ok(None) };
                 let info = match holder {
                     Some(holder) => ConnectionInfo::of_holder(origin, Arc::new(holder)),
@@ -248,11 +232,8 @@ impl Acceptor {
         }
     }
 
-    fn log_overload(&mut self, origin: Origin) {
-        if let Some(times) = self.overload_throttle.record() {
-            let from = origin.address;
-            tracing::warn!(whom = self.port_name, %from, times, "too many connections: new ones are closed");
-        }
+    fn log_overload(&self, origin: Origin) {
+        tracing::warn!(whom = self.port_name, from = %origin.address, "too many connections: new ones are closed");
     }
 
     /// Charges a connection to its certificate instead of its address. Closes it if the holder or its group has too
@@ -274,7 +255,7 @@ impl Acceptor {
             Ok(Ok(connection)) => self.count_by_certificate(connection?),
             Ok(Err(HandshakeError { from, error })) => {
                 let error = error.to_string();
-                if let Some(times) = self.handshake_failures.record(from, &error) {
+                if let Some(times) = self.handshake_failures.record((from, error.clone())) {
                     let what = format!("connect to the port for {}", self.port_name);
                     self.audit_log.record(
                         &from.to_string(),
@@ -295,9 +276,8 @@ impl Acceptor {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use futures::StreamExt;
-    use futures::stream::BoxStream;
     use std::net::SocketAddr;
+    use std::time::Duration;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::TcpStream;
 

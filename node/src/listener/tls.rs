@@ -5,12 +5,12 @@ use super::connection::{FIRST_BYTES_TIMEOUT, SecureStream};
 use crate::health::audit_log::AuditLog;
 use crate::raft::NodeId;
 use client::trust::{Audience, Checked, Holder, KeyUsage, Keyring, Keys, Name, Purpose, server_config};
+use program::listener::Accepted;
 use rustls::ServerConfig;
 use std::io;
 use std::os::fd::{AsFd, OwnedFd};
 use std::sync::Arc;
-use tokio::net::{TcpSocket, TcpStream};
-use tokio::time::timeout;
+use tokio::net::TcpSocket;
 use tokio_rustls::TlsAcceptor;
 use tokio_util::either::Either;
 
@@ -48,7 +48,7 @@ impl TlsIdentity {
     /// Starts a TLS handshake with the current certificate. It has no result if the other end sends nothing.
     pub(super) fn handshake(
         &mut self,
-        stream: TcpStream,
+        accepted: Accepted,
         audit_log: &AuditLog,
     ) -> io::Result<impl Future<Output = io::Result<Option<TlsSession>>> + Send + use<>> {
         let keys = self.keyring.keys();
@@ -70,12 +70,9 @@ impl TlsIdentity {
         let ledger = pair.ledger.clone();
         let audience = self.audience;
         Ok(async move {
-            let first = timeout(FIRST_BYTES_TIMEOUT, stream.peek(&mut [0])).await;
-            if !matches!(first, Ok(Ok(1..))) {
-                return Ok(None);
-            }
-            let finished = timeout(FIRST_BYTES_TIMEOUT, TlsAcceptor::from(config).accept(stream)).await;
-            let stream = finished.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))??;
+            let handshake =
+                accepted.handshake(FIRST_BYTES_TIMEOUT, |stream| TlsAcceptor::from(config).accept(stream));
+            let Some(stream) = handshake.await? else { return Ok(None) };
 
             let (socket, session) = stream.get_ref();
             let socket = socket.as_fd().try_clone_to_owned()?;

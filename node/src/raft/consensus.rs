@@ -181,8 +181,6 @@ pub struct Consensus {
     stream_ended: Arc<Notify>,
     /// The time of the last call from each peer.
     last_calls: Arc<Mutex<BTreeMap<NodeId, Instant>>>,
-    /// The time of the last log line about a refused message.
-    last_refusal_logged: Arc<Mutex<Option<Instant>>>,
     /// The index at which a leader has another entry than the one that this node has applied.
     overruled: watch::Sender<Option<u64>>,
     /// True once this node knows that it was removed from the cluster.
@@ -228,7 +226,6 @@ impl Consensus {
             elections_allowed: watch::Sender::new(false),
             stream_ended: Arc::default(),
             last_calls: Arc::default(),
-            last_refusal_logged: Arc::default(),
             overruled: watch::Sender::new(None),
             removed: watch::Sender::new(false),
         })

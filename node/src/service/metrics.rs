@@ -192,15 +192,15 @@ fn add_work(metrics: &mut Metrics, shared: &Shared) {
     metrics.0.register(
         "stale_donor_checks",
         help,
-        ConstCounter::new(shared.counters.stale_donor_checks.lock().total),
+        ConstCounter::new(shared.counters.stale_donor_checks.load(Ordering::Relaxed)),
     );
     let help = "Calls that were refused because the client has another pseudonymisation key";
-    let wrong_keys = shared.counters.wrong_person_keys.lock().total;
+    let wrong_keys = shared.counters.wrong_person_keys.load(Ordering::Relaxed);
     metrics.0.register("wrong_person_keys", help, ConstCounter::new(wrong_keys));
     // A series begins at zero, so that its first increase is seen.
     let unknown = ledger::Province::ALL.map(|code| {
         let counted = shared.counters.unknown_institutions.lock();
-        (code.to_string(), counted.get(&code).map_or(0, |count| count.total))
+        (code.to_string(), counted.get(&code).copied().unwrap_or(0))
     });
     let help = "Dry runs that were refused because the institution is not registered";
     metrics.counters("unknown_institutions", help, "province", unknown.to_vec());

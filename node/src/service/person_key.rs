@@ -11,6 +11,7 @@ use proto::status;
 use proto::v1::Reason;
 use std::convert::Infallible;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::task::{Context, Poll};
 use tonic::Status;
 use tonic::body::Body;
@@ -102,15 +103,8 @@ async fn ensure_in_use(shared: &Shared, sender: &Identity) -> Result<(), Status>
 
 /// Counts and logs the refusal of a key.
 pub(super) fn refusal(shared: &Shared, stated: KeyFingerprint, sender: &Identity, message: &str) -> Status {
-    let due = shared.counters.wrong_person_keys.lock().record();
-    if let Some(count) = due {
-        let (sender, fingerprint) = (sender.with_serial(), wire::format_fingerprint(stated));
-        tracing::error!(
-            count,
-            sender,
-            fingerprint,
-            "a client has another pseudonymisation key than the ledger"
-        );
-    }
+    shared.counters.wrong_person_keys.fetch_add(1, Ordering::Relaxed);
+    let (sender, fingerprint) = (sender.with_serial(), wire::format_fingerprint(stated));
+    tracing::error!(sender, fingerprint, "a client has another pseudonymisation key than the ledger");
     status::status(Reason::WrongPersonKey, message)
 }

@@ -6,7 +6,7 @@ use crate::health::activity::Activity;
 use crate::health::audit_log::AuditLog;
 use crate::health::durations::CallTimes;
 use crate::health::last_backup::Confirmations;
-use crate::listener::{LogThrottle, Origin, Sessions};
+use crate::listener::{Origin, Sessions};
 use crate::notary::Notary;
 use crate::offline::held_dir::HeldDir;
 use crate::offline::own_restore::OwnRestore;
@@ -81,11 +81,11 @@ pub(crate) struct Counters {
     /// The time of the last message from a leader, by this node's clock, in milliseconds.
     pub last_leader_contact_ms: AtomicU64,
     /// Counts the answers "no donors" that this node has given without a leader.
-    pub stale_donor_checks: Mutex<LogThrottle>,
+    pub stale_donor_checks: AtomicU64,
     /// Counts the dry runs at institutions that are not registered, by their province's code.
-    pub unknown_institutions: Mutex<BTreeMap<u8, LogThrottle>>,
+    pub unknown_institutions: Mutex<BTreeMap<u8, u64>>,
     /// Counts the calls that were refused for their pseudonymisation key.
-    pub wrong_person_keys: Mutex<LogThrottle>,
+    pub wrong_person_keys: AtomicU64,
     /// The number of open watches, feeds and reads of the log.
     pub journal_readers: AtomicU64,
     /// The payments of the last two minutes, as far as somebody has asked.

@@ -157,7 +157,7 @@ impl SimClients {
         let now = self.now();
         let transaction = to_ledger_transaction(transaction);
         let forecast =
-            move |attempt| std::future::ready(node.state().forecast(attempt, now, &transaction).is_ok());
+            move |attempt| std::future::ready(node.state().dry_run(attempt, now, &transaction).is_ok());
         machine.run(node::state::miss::retry(forecast)).await;
     }
 

@@ -69,9 +69,7 @@ pub async fn require_sign_in(
             let login = clerk.login.clone();
             request.extensions_mut().insert(clerk);
             let response = next.run(request).await;
-            if let Some(Forbidden(reason)) = response.extensions().get()
-                && desk.may_warn(format!("{login} {reason}"))
-            {
+            if let Some(Forbidden(reason)) = response.extensions().get() {
                 tracing::warn!(login, reason, "a forbidden request is refused");
             }
             response

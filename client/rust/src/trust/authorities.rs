@@ -60,6 +60,11 @@ impl CertificateRefused {
         CertificateRefused { message: message.into(), kind: CertificateError::ApplicationVerificationFailure }
     }
 
+    /// True if the certificate was revoked.
+    pub fn is_revoked(&self) -> bool {
+        self.kind == CertificateError::Revoked
+    }
+
     /// True if the certificate has only expired, is not valid yet, or was revoked.
     pub fn was_good(&self) -> bool {
         matches!(

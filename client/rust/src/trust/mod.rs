@@ -27,5 +27,7 @@ pub use keyring::{CertificateKeyPair, Keyring, Keys, Purpose};
 pub use lists::{ListSignature, is_revocation_list};
 pub use name::Name;
 pub(crate) use tls::CONNECT_TIMEOUT;
-pub use tls::{Audience, NodeConnector, TlsConnection, server_config};
+pub use tls::{
+    Audience, NodeConnector, TlsConnection, is_not_tls, is_own_certificate_revoked, server_config,
+};
 pub use webpki::KeyUsage;

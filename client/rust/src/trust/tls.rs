@@ -12,8 +12,8 @@ use rustls::server::NoServerSessionStorage;
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::version::{TLS12, TLS13};
 use rustls::{
-    CertificateError, ClientConfig, DigitallySignedStruct, DistinguishedName, Error, OtherError,
-    ServerConfig, SignatureScheme, SupportedProtocolVersion,
+    AlertDescription, CertificateError, ClientConfig, DigitallySignedStruct, DistinguishedName, Error,
+    OtherError, ServerConfig, SignatureScheme, SupportedProtocolVersion,
 };
 use std::future::Future;
 use std::io;
@@ -293,12 +293,39 @@ impl NodeConnector {
                 ),
                 _ => format!("the node refuses {}.crt{issuers}: {refused}", pair.file),
             };
-            return Err(io::Error::new(io::ErrorKind::PermissionDenied, text));
+            let is_revoked =
+                tls_error(&refused) == Some(&Error::AlertReceived(AlertDescription::CertificateRevoked));
+            return Err(io::Error::new(io::ErrorKind::PermissionDenied, RefusedByNode { text, is_revoked }));
         }
         let checked =
             Checked::new(stream, &self.keyring, &pair.ledger, theirs.as_deref(), KeyUsage::server_auth());
         checked.map(|(stream, _)| stream).map_err(io::Error::other)
     }
+}
+
+/// A node has ended a connection after the handshake.
+#[derive(Debug, thiserror::Error)]
+#[error("{text}")]
+struct RefusedByNode {
+    text: String,
+    is_revoked: bool,
+}
+
+fn tls_error(error: &io::Error) -> Option<&Error> {
+    error.get_ref()?.downcast_ref()
+}
+
+/// True if a [handshake](NodeConnector::handshake) has failed because the other end does not speak TLS.
+pub fn is_not_tls(error: &io::Error) -> bool {
+    matches!(tls_error(error), Some(Error::InvalidMessage(_)))
+}
+
+/// True if a [handshake](NodeConnector::handshake) has failed because the client's certificate is revoked.
+pub fn is_own_certificate_revoked(error: &io::Error) -> bool {
+    error
+        .get_ref()
+        .and_then(|error| error.downcast_ref::<RefusedByNode>())
+        .is_some_and(|refused| refused.is_revoked)
 }
 
 impl Service<Uri> for NodeConnector {

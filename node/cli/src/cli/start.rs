@@ -6,7 +6,7 @@ use super::cluster;
 use super::executor::block_on_node;
 use crate::cli_error::{CliError, Exit, from_fault};
 use crate::config::keys::{KEYS, Key};
-use crate::config::{Config, IDS_PER_PROVINCE, Misspelling, Origins, misspelt_variables, render};
+use crate::config::{Config, Misspelling, Origins, misspelt_variables, render};
 use crate::connect::unusable_certificates;
 use crate::log_filter;
 use crate::show;
@@ -21,6 +21,7 @@ use node::raft::Member;
 use node::{Node, Settings};
 use program::i18n::chinese;
 use program::{log, require_own_disk};
+use proto::provinces::NODE_IDS_PER_PROVINCE;
 use restart::Restart;
 use rustix::fs::Mode;
 use rustix::process::umask;
@@ -279,7 +280,7 @@ async fn serve(
     restart.report(&node);
 
     let province =
-        proto::provinces::province(node.id() / IDS_PER_PROVINCE).map_or("", |province| province.zh);
+        proto::provinces::province(node.id() / NODE_IDS_PER_PROVINCE).map_or("", |province| province.zh);
     // This line tells people and scripts that the node listens.
     let ready = format!(
         "ready node={} province={province} peers={} clients={} console={} data={}{insecure}",

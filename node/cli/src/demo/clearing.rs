@@ -51,7 +51,7 @@ async fn pay(parties: &Parties, owed: &ClearingLine, narrator: &mut Narrator) ->
     let item = office.approver.approve(text(&item["id"])).await?;
     let paid = line(parties, &owed.month, &owed.payer, &owed.payee).await?;
     let decisions = parties.auditor.decisions(&office.maker.name).all().await?;
-    let payment = decisions.into_iter().find(|decision| decision.transaction_type == "pay_clearing");
+    let payment = decisions.into_iter().find(|decision| decision.verb == "pay_clearing");
     let sender = payment.and_then(|payment| payment.sender).unwrap_or_default();
     let what = tr!("a second clerk approves it: Zhengzhou's debt is paid, and the ledger names both clerks");
     let holds = paid.paid == owed.amount && sender.approver.ends_with(office.approver.login);

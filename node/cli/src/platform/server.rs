@@ -7,18 +7,22 @@ use super::test_ledger::LINE_CERTS;
 use crate::cli_error::{CliError, Exit};
 use crate::show;
 use axum::body::Body;
+use futures::StreamExt;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use hyper_util::server::conn::auto;
+use program::listener::{self, Accepted};
 use program::tls::{ClientAuthority, Identity, ServerCertificate};
 use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
-use tokio::net::{TcpListener, TcpSocket, TcpStream};
+use std::time::Duration;
+use tokio::net::{TcpListener, TcpSocket};
 use tokio::task::JoinSet;
 
 const BACKLOG: u32 = 128;
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Listens at the given addresses. Each one that is missing gets the next port, or else any free one.
 pub async fn listen(given: &[SocketAddr]) -> Result<Vec<(TcpListener, SocketAddr)>, CliError> {
@@ -79,36 +83,33 @@ impl Port {
     async fn accept(&self, mut listener: TcpListener) -> io::Result<()> {
         let address = listener.local_addr()?;
         let mut refuses = self.line.refuses.subscribe();
-        let mut connections = JoinSet::new();
         loop {
-            let accepted = tokio::select! {
-                accepted = listener.accept() => Some(accepted),
-                _ = refuses.wait_for(|refuses| *refuses), if self.node == OWN_NODE => None,
-            };
-            while connections.try_join_next().is_some() {}
-            match accepted {
-                Some(Ok((stream, _))) => drop(connections.spawn(self.clone().serve(stream))),
-                Some(Err(_)) => {}
-                None => {
-                    drop(listener);
-                    connections.shutdown().await;
-                    // A socket that does not listen refuses connections, and keeps the port.
-                    let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
-                    socket.set_reuseaddr(true)?;
-                    socket.bind(address)?;
-                    if tokio::time::timeout(OUTAGE, refuses.wait_for(|refuses| !refuses)).await.is_err() {
-                        self.line.refuses.send_replace(false);
-                    }
-                    listener = socket.listen(BACKLOG)?;
-                }
+            let mut served = JoinSet::new();
+            let accepting = listener::connections(listener).for_each(|accepted| {
+                while served.try_join_next().is_some() {}
+                served.spawn(self.clone().serve(accepted));
+                std::future::ready(())
+            });
+            tokio::select! {
+                () = accepting => {}
+                _ = refuses.wait_for(|refuses| *refuses), if self.node == OWN_NODE => {}
             }
+            served.shutdown().await;
+            // A socket that does not listen refuses connections, and keeps the port.
+            let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+            socket.set_reuseaddr(true)?;
+            socket.bind(address)?;
+            if tokio::time::timeout(OUTAGE, refuses.wait_for(|refuses| !refuses)).await.is_err() {
+                self.line.refuses.send_replace(false);
+            }
+            listener = socket.listen(BACKLOG)?;
         }
     }
 
-    async fn serve(self, stream: TcpStream) {
+    async fn serve(self, accepted: Accepted) {
         let Port { node, certificate, authority, line } = self;
-        stream.set_nodelay(true).ok();
-        let Ok(stream) = certificate.accept(stream).await else { return };
+        let handshake = accepted.handshake(HANDSHAKE_TIMEOUT, |stream| certificate.accept(stream));
+        let Ok(Some(stream)) = handshake.await else { return };
         if authority.check(stream.get_ref().1.peer_certificates().unwrap_or_default()).is_err() {
             return show::warning(tr!("a connection was closed, because it lacks the check's certificate"));
         }

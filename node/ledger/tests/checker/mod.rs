@@ -277,7 +277,8 @@ pub fn play_world_of_books(seed: u64, length: usize, report: &mut Coverage) -> C
     // These starts have level 6, and one province outside. A second one follows it.
     let start = Start { bare: false, policy: rng.next_start().policy | 0x83 };
     let picks = [rng.next_u64() as u8 % 4, 0, 0, 5, 0, 0, 0, 0];
-    let changeover = RequestPlan { transaction_type: SetAccountKeeping, picks, caller: 0, id: 0, deadline: 0 };
+    let changeover =
+        RequestPlan { transaction_type: SetAccountKeeping, picks, caller: 0, id: 0, deadline: 0 };
     let mut steps = vec![Step::Entry(vec![changeover])];
     steps.extend((0..length).map(|_| rng.next_step()));
     match play(start, &steps, Thoroughness::Quick, report) {

@@ -12,7 +12,6 @@ use openraft::async_runtime::WatchReceiver;
 use openraft::raft::AppendEntriesRequest;
 use state::LogId;
 use std::time::Duration;
-use tokio::time::Instant;
 
 /// The longest time by which an entry's timestamp may be ahead of the voters' clocks.
 const MAX_STAMP_AHEAD: Duration = Duration::from_secs(60);
@@ -21,8 +20,6 @@ const MAX_STAMP_AHEAD: Duration = Duration::from_secs(60);
 const MAX_STAMP_AHEAD_UNCERTAIN: Duration = Duration::from_secs(3_600);
 /// The highest term that a node without a cluster accepts.
 const MAX_FIRST_TERM: u64 = u64::MAX / 2;
-/// The shortest time between two log lines about refused messages.
-const REFUSAL_LOG_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The timestamp of a log entry.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -117,12 +114,8 @@ impl Consensus {
         Err(types::invalid(what, format!("entry {index} is stamped {skew} of the time")))
     }
 
-    /// Logs a refused message, at most once a minute, because its sender will send it again.
+    /// Logs a refused message.
     pub(super) fn log_refused(&self, error: &InvalidData) {
-        let mut last_logged = self.last_refusal_logged.lock();
-        if last_logged.is_none_or(|at| at.elapsed() > REFUSAL_LOG_INTERVAL) {
-            *last_logged = Some(Instant::now());
-            tracing::error!(%error, "a message from another node is refused");
-        }
+        tracing::error!(%error, "a message from another node is refused");
     }
 }

@@ -9,8 +9,9 @@ use crate::peers::{NEWEST_DIGEST, STATUS_TIMEOUT, StatusDetail};
 use crate::raft::clocks::describe_skew;
 use crate::raft::{Member, NodeId, RaftStatus};
 use crate::service::{node_status, revocations};
-use crate::trust::identity::{Identity, NODES_PER_PROVINCE, province_code};
+use crate::trust::identity::{Identity, province_code};
 use ledger::Province;
+use proto::provinces::NODE_IDS_PER_PROVINCE;
 use proto::status;
 use proto::v1::{self as pb, Reason};
 use std::collections::{BTreeMap, BTreeSet};
@@ -398,7 +399,7 @@ fn member_from_proto(field: &str, member: Option<&pb::Member>) -> Result<(NodeId
     let bad = |part: &str, message: &str| status::bad_field(&format!("{field}.{part}"), message);
     let member = member.ok_or_else(|| status::bad_field(field, "is missing"))?;
     let province = u8::try_from(province_code(member.node)).ok().and_then(Province::new);
-    if province.is_none() || member.node.is_multiple_of(NODES_PER_PROVINCE) {
+    if province.is_none() || member.node.is_multiple_of(NODE_IDS_PER_PROVINCE) {
         let message = "must be province code × 1000000 + incarnation (from 1), for example 32000001";
         return Err(bad("node", message));
     }

@@ -1,14 +1,18 @@
 //! The query with which a province learns from its own node that a patient has no donors.
 
-use crate::service::authorization::Checked;
 use super::{Answered, QueryCall, invalid_field};
 use crate::health::audit_log::LookKind;
+use crate::service::authorization::Checked;
 use crate::service::person_key;
 use ::ledger::query::history::payments;
 use proto::v1 as pb;
+use std::sync::atomic::Ordering;
 
 impl QueryCall<'_> {
-    pub async fn check_donors(&self, request: pb::CheckDonorsRequest) -> Answered<Checked<pb::CheckDonorsResponse>> {
+    pub async fn check_donors(
+        &self,
+        request: pb::CheckDonorsRequest,
+    ) -> Answered<Checked<pb::CheckDonorsResponse>> {
         let id = wire::person_from_proto("person", &request.person).map_err(invalid_field)?;
         let (state, header) = self.read_state(Some(self.shared.caught_up())).await?;
         let mut response = pb::CheckDonorsResponse { header, has_no_donors: true, ..Default::default() };
@@ -45,12 +49,7 @@ impl QueryCall<'_> {
     }
 
     fn count_stale_answer(&self) {
-        let due = self.shared.counters.stale_donor_checks.lock().record();
-        if let Some(count) = due {
-            tracing::warn!(
-                count,
-                "this node has answered \"no donors\" without a leader, so new donors may be missed"
-            );
-        }
+        self.shared.counters.stale_donor_checks.fetch_add(1, Ordering::Relaxed);
+        tracing::warn!("this node has answered \"no donors\" without a leader, so new donors may be missed");
     }
 }

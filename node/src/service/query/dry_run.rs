@@ -58,18 +58,18 @@ impl QueryCall<'_> {
         // A forecast has no position in the log.
         let answer = Answer::new(Position { index: 0, offset: 0 }, outcome);
         let result = wire::answer_to_proto(transaction.request, &answer);
-        Ok(checked.covers(pb::ForecastResponse { header: Some(self.shared.reply_header(&reader)), result: Some(result) }))
+        Ok(checked.covers(pb::ForecastResponse {
+            header: Some(self.shared.reply_header(&reader)),
+            result: Some(result),
+        }))
     }
 
     /// A patient pays cash after such a dry run, and nothing of it reaches the journal.
     fn count_unknown(&self, institution: Institution) {
         let Some(province) = institution.province() else { return };
-        let due =
-            self.shared.counters.unknown_institutions.lock().entry(province.code()).or_default().record();
-        if let Some(count) = due {
-            let institution = institution.as_str();
-            tracing::warn!(count, institution, "patients pay cash at an institution that is not registered");
-        }
+        *self.shared.counters.unknown_institutions.lock().entry(province.code()).or_default() += 1;
+        let institution = institution.as_str();
+        tracing::warn!(institution, "patients pay cash at an institution that is not registered");
     }
 }
 

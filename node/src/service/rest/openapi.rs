@@ -315,10 +315,13 @@ fn document(routes: &[Route]) -> Value {
         "200": {"description": "The request id.", "content": json_content(&id)},
         "default": {"$ref": "#/components/responses/Error"},
     });
-    paths.insert(in_current_version(REQUEST_ID_PATH), json!({"get": {
-        "operationId": "NewRequestId", "tags": ["Transactions"], "description": "Makes a new request id.",
-        "parameters": [], "responses": responses,
-    }}));
+    paths.insert(
+        in_current_version(REQUEST_ID_PATH),
+        json!({"get": {
+            "operationId": "NewRequestId", "tags": ["Transactions"], "description": "Makes a new request id.",
+            "parameters": [], "responses": responses,
+        }}),
+    );
     // A response is no part of the schemas of others, so this needs them all.
     for name in ["gongji.v1.Entry", "gongji.v1.FeedEvent"] {
         let data = super::json::POOL.get_message_by_name(name).expect("the message");

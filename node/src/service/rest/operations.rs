@@ -7,8 +7,11 @@ use serde_json::{Value, json};
 
 /// The groups of operations, with their descriptions. Generators make a class of each, so an operation has only one.
 const TAGS: &[(&str, &str)] = &[
-    ("Transactions", "Everything that changes the ledger. The app sends `enrol_and_propose`, `set_quota` and \
-            `release_relation`. A province's platform sends `revise_bill`."),
+    (
+        "Transactions",
+        "Everything that changes the ledger. The app sends `enrol_and_propose`, `set_quota` and \
+            `release_relation`. A province's platform sends `revise_bill`.",
+    ),
     ("Persons", "The records of a person: relatives, quotas, applications and history."),
     ("Payments", "Bills, payments, holds and refunds, and the reconciliation of a day."),
     ("Events", "What the ledger decides, in its order."),
@@ -51,8 +54,7 @@ pub(super) fn headers(id: &str, method: &MethodDescriptor, limits: &Limits) -> V
         add(proto::STAFF, login.clone(), "For agencies: the login of the clerk for whom the program sends.");
         add(proto::APPROVER, login, "For agencies and their staff: the login of the clerk who has approved.");
     }
-    if matches!(id, "Submit" | "SubmitBatch" | "Forecast" | "CheckDonors") || is_personal
-    {
+    if matches!(id, "Submit" | "SubmitBatch" | "Forecast" | "CheckDonors") || is_personal {
         let description = "For a program that computes the ids of persons: the fingerprint of its key. Another key than the ledger's is refused.";
         add(proto::KEY_FINGERPRINT, json!({"pattern": "^[0-9a-f]{8}$"}), description);
     }

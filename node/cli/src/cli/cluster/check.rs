@@ -102,7 +102,7 @@ async fn describe(like: &Connection, address: &str) -> Result<(Connection, Serve
     Ok((node, info))
 }
 
-/// The members by a node that follows a leader. Nodes before 0.6.0 refuse the operators of other provinces.
+/// The members by a node that follows a leader.
 async fn current_status(nodes: &[(Connection, ServerInfoResponse)]) -> Result<StatusResponse, CliError> {
     let mut error = CliError::new(Exit::Unreachable, tr!("no leader")).next("gongji status");
     for (node, _) in nodes {

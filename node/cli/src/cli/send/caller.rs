@@ -118,7 +118,7 @@ fn own_caller(name: &Name) -> Option<Caller> {
 fn is_permitted(caller: &Caller, transaction: &Transaction) -> bool {
     let Ok(caller) = node::wire::caller_from_proto(Some(&caller.into())) else { return false };
     let transaction = Transaction { caller, ..transaction.clone() };
-    let outcome = ledger::forecast(&mut State::default(), At { index: 1, stamp: Stamp(0) }, &transaction);
+    let outcome = ledger::dry_run(&mut State::default(), At { index: 1, stamp: Stamp(0) }, &transaction);
     !matches!(outcome, Outcome::Refused(Refusal::NotPermitted, _))
 }
 

@@ -84,9 +84,7 @@ impl Ledger {
     pub async fn decisions(&self, name: &str) -> Vec<String> {
         let decisions = self.secured.cluster.client.decisions(name).all().await.expect("a list");
         let words = |decision: client::v1::DecisionRecord| {
-            format!("{} {}", decision.transaction_type, decision.sender.unwrap_or_default().approver)
-                .trim()
-                .to_owned()
+            format!("{} {}", decision.verb, decision.sender.unwrap_or_default().approver).trim().to_owned()
         };
         decisions.into_iter().map(words).collect()
     }

@@ -121,13 +121,8 @@ async fn supervisors_find_the_work_of_their_office_and_nobody_else_lists_it() {
     // One query of the ledger finds what a clerk has made and approved, with any size of page.
     for rows in 1..=3 {
         let pages = ledger.secured.cluster.client.decisions("staff/320500/both").page_size(rows);
-        let transaction_types: Vec<String> = pages
-            .all()
-            .await
-            .expect("a list")
-            .into_iter()
-            .map(|decision| decision.transaction_type)
-            .collect();
+        let transaction_types: Vec<String> =
+            pages.all().await.expect("a list").into_iter().map(|decision| decision.verb).collect();
         assert_eq!(transaction_types, ["deactivate_wallet", "recall_import", "set_quota"]);
     }
     assert!(ledger.decisions("staff/320100/both").await.is_empty());
