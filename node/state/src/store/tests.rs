@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::LogId;
-use crate::store::block_id::{Block, BlockKind};
+use crate::store::block_id::BlockKind;
 use crate::store::blocks::Blocks;
 use crate::store::parts::MAX_SMALL_FILES;
 use crate::tests::{copy_dir, memory_dir};
