@@ -11,7 +11,7 @@ fn main() {
 }
 
 fn commit() -> Option<String> {
-    // A copy of the files may lie in the repository of something else.
+    // A source tree without its own `.git` may lie inside an unrelated repository.
     Path::new("../../.git").exists().then_some(())?;
     // Each commit and each checkout changes one of these. A file that does not exist would count as changed every time.
     let branch = git(&["symbolic-ref", "--quiet", "HEAD"]);

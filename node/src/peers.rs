@@ -34,7 +34,7 @@ pub(crate) enum StatusDetail {
 pub(crate) struct Peers {
     consensus: Consensus,
     pool: Arc<ConnectionPool>,
-    /// What they have last reported about their fitness.
+    /// The fitness that each peer last reported.
     pub verdicts: PeerVerdicts,
 }
 
@@ -111,7 +111,8 @@ impl Peers {
         Ok(reply.map_err(|_| Status::deadline_exceeded("no answer"))??.into_inner().lists)
     }
 
-    /// True if calls to a node fail although it runs, because it has called this node since they began to fail.
+    /// True if calls to a node fail although it is running: it has recently called this node, after the
+    /// failures began.
     pub fn is_link_one_way(&self, node: NodeId) -> bool {
         let Some(last_call) = self.consensus.last_call(node) else { return false };
         let Some(failing_since) = self.verdicts.failing_since(node) else { return false };

@@ -1,8 +1,9 @@
-//! A pipeline limits the rounds of one kind that are in flight: the log entries of a lane, or the requests for a read index.
+//! A pipeline limits the round trips ("rounds") of one kind that are in flight: the log entries of a lane, or
+//! the requests for a read index.
 //!
-//! Whatever arrives meanwhile shares the next round. One or two rounds keep nearby nodes with sound disks busy. Between
-//! provinces or on slow disks, a caller would wait for the end of an earlier round, and then again for its own. So
-//! further rounds may begin at short intervals while rounds take long.
+//! Requests that arrive meanwhile share the next round. One or two rounds keep nearby nodes with fast disks
+//! busy. Between provinces or on slow disks, a caller would wait for an earlier round, and then again for its
+//! own. So while latency is high, extra rounds may begin at short intervals.
 
 use parking_lot::Mutex;
 use std::sync::Arc;
@@ -10,14 +11,14 @@ use std::time::Duration;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::Instant;
 
-/// The maximum number of further rounds. A follower takes 64 messages before it has to answer one.
+/// The maximum number of extra rounds. A follower accepts 64 messages before it has to answer one.
 const MAX_EXTRA_ROUNDS: usize = 24;
-/// The latency from which a pipeline has further rounds.
+/// The latency from which extra rounds are allowed.
 const SLOW_LATENCY: Duration = Duration::from_millis(20);
-/// The shortest time before a further round. Each round costs every voter a message, and each entry a sync.
+/// The shortest delay before an extra round. Each round costs every voter a message, and each entry a sync.
 const MIN_INTERVAL: Duration = Duration::from_millis(8);
-/// The nth further round waits for n times the latency, divided by this. The first ones follow quickly, and under any
-/// load some are left until the oldest has ended.
+/// The nth extra round waits for n times the latency, divided by this. So the first ones start quickly, and
+/// no load uses them all up before the oldest has ended.
 const PACING_DIVISOR: u32 = 256;
 
 /// The rounds in flight.
@@ -40,7 +41,7 @@ impl Pipeline {
         Pipeline { extra: Arc::new(Semaphore::new(0)), ..Pipeline::adaptive(rounds) }
     }
 
-    /// A pipeline that has further rounds while they take long.
+    /// A pipeline that allows extra rounds while latency is high.
     pub(crate) fn adaptive(usual_rounds: usize) -> Pipeline {
         Pipeline {
             usual: Arc::new(Semaphore::new(usual_rounds)),
@@ -72,7 +73,7 @@ impl Pipeline {
 }
 
 impl Slot {
-    /// Frees the place of a round that has ended, well or not, after it was begun at this moment.
+    /// Frees the slot of a finished round, successful or not, and records its latency.
     pub(crate) fn release(self, begun_at: Instant) {
         *self.latency.lock() = begun_at.elapsed();
     }

@@ -61,7 +61,7 @@ pub enum ProposeError {
     /// The lane is full. Nothing was proposed. Retry after [`RETRY_AFTER`].
     #[error("too many transactions are waiting here")]
     Overloaded,
-    /// Their senders must sign them. Nothing was proposed.
+    /// Sender signatures are required, but missing. Nothing was proposed.
     #[error("the message is not signed by its sender")]
     NotSigned,
     /// No leader was found in time. Nothing was proposed.
@@ -151,7 +151,7 @@ impl Proposer {
         &self.forwarder.commit_times
     }
 
-    /// The screening for panics, if this node must do it.
+    /// The check for transactions that would panic, if it is on.
     pub(crate) fn screening(&self) -> Option<&Screening> {
         Some(&self.forwarder.screening).filter(|screening| screening.is_on())
     }
@@ -184,8 +184,8 @@ impl Proposer {
         self.decide(content, admission, Submitter::Local).await
     }
 
-    /// Decides transactions that another node has forwarded, if this node leads. Transactions that the other node has
-    /// gathered from short messages are no bulk load, however many they are.
+    /// Decides transactions that another node has forwarded, if this node leads. Transactions that the other
+    /// node has batched from short messages never use the bulk lane, however many they are.
     pub async fn submit_forwarded(
         &self,
         content: SignedTransactions,
@@ -223,7 +223,8 @@ impl Proposer {
             return Err(ProposeError::Overloaded);
         }
 
-        // A peer's message is screened on a follower, too, which may lead by the time that it is proposed.
+        // A follower screens a peer's message, too, because it may become the leader before the message is
+        // proposed.
         if let Some(screening) = self.screening().filter(|_| leads || submitter == Submitter::Peer) {
             let panics = screening.find_panics(self.forwarder.consensus.time(), &content.transactions).await;
             if !panics.is_ok_and(|panics| panics.is_empty()) {
@@ -232,7 +233,8 @@ impl Proposer {
             }
         }
 
-        // Only the leader splits a message. A seal covers its whole message, which must stay in one entry.
+        // Only the leader splits a message. A sender signature covers its whole message, which must stay in
+        // one entry.
         let may_split = leads && content.seals.is_empty();
         let answers = if may_split && count > self.admission.max_entry_len(lane) {
             self.decide_in_parts(content, lane, submitter).await?
@@ -268,7 +270,7 @@ impl Proposer {
     }
 }
 
-/// Gets groups decided, by this node or by the leader.
+/// Gets groups of transactions decided, by this node or by the leader.
 struct Forwarder {
     consensus: Consensus,
     pool: Arc<ConnectionPool>,
@@ -286,8 +288,8 @@ struct Encoded {
 }
 
 impl Forwarder {
-    /// Makes a log entry. It has no senders below their rule level, because an older member could not read it. Only the
-    /// leader decides this: a follower may lag, and would let transactions through without their senders.
+    /// Builds a log entry. Below `level::SENDERS` it drops the senders, because an older member could not
+    /// read them. Only the leader decides this: a lagging follower would drop senders that are required.
     fn batch(&self, stamp: Stamp, mut content: SignedTransactions) -> Batch {
         if self.state.rule_level() < level::SENDERS {
             content.senders = Senders::default();

@@ -50,7 +50,7 @@ const MAX_WAITING_READS: usize = 65_536;
 
 type IndexSender = oneshot::Sender<Result<u64, ReadError>>;
 
-/// Makes reads of this node's state fresh.
+/// Delays reads until this node's state is fresh enough.
 #[derive(Clone)]
 pub struct Reads {
     requests: mpsc::Sender<IndexSender>,

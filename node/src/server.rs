@@ -97,8 +97,8 @@ pub struct Node {
 }
 
 impl Node {
-    /// Starts a node. Returns as soon as it serves. It may still have to catch up then. Fails with the step
-    /// that failed, its place, and a hint for the operator.
+    /// Starts a node. Returns as soon as it serves, which may be before it has caught up. An error names the
+    /// failed step and its location, with a hint for the operator.
     pub fn start(settings: Settings) -> BoxFuture<'static, Result<Node, Fault>> {
         Node::start_with_progress(settings, StartProgress::default())
     }
@@ -163,8 +163,9 @@ impl Node {
         ];
     }
 
-    /// Starts a node in a simulation, which delivers its messages. It does not listen: `serve_start` gets the service
-    /// that answers its peers meanwhile. Fails with the step that failed, its place, and a hint for the operator.
+    /// Starts a node in a simulation, which delivers its messages. It opens no ports: `serve_start` receives
+    /// the service that answers peers during the start. An error names the failed step and its location, with
+    /// a hint for the operator.
     pub fn start_simulated(
         settings: Settings,
         transport: Arc<dyn Transport>,
@@ -265,7 +266,8 @@ impl Node {
     pub fn failed(&self) -> BoxFuture<'_, Fault> {
         Box::pin(async {
             match self.shared.fatal.reported().await {
-                // A task that meets damage ends at once, and its end may be reported before the damage is.
+                // A task that finds damage exits at once, and its exit may be reported first. Prefer the
+                // underlying fault.
                 stopped @ Fault::Stopped { .. } => {
                     self.shared.state.fault().borrow().clone().unwrap_or(stopped)
                 }

@@ -1,4 +1,4 @@
-//! The words that both kinds of book share: the four calls, their refusals and their references.
+//! Definitions that both kinds of book share: the four calls, their refusal reasons and their references.
 
 use crate::error::{Result, unreadable};
 use client::Yuan;
@@ -12,7 +12,7 @@ pub const UNKNOWN_PERSON: &str = "00000000-0000-0000-0000-000000000000";
 /// The beginning of the references of the bridge's debits.
 pub const DEBIT_PREFIX: &str = "gongji:D:";
 
-/// The beginning of the reference with which `gongji load bindings` funds a quota that nobody has frozen.
+/// The prefix of the references with which `gongji load bindings` funds quotas that no book has frozen yet.
 pub const IMPORT_PREFIX: &str = "opening/";
 
 /// The reference of the freeze for an application, in the book and in the ledger.
@@ -71,7 +71,7 @@ pub fn signed_fen(yuan: &str) -> Result<i64> {
     }
 }
 
-/// The money that the person who returns from a join had spent in a province.
+/// When a join of two persons is undone: the amount that the person who is split off had spent in `province`.
 pub fn spent_by_other(undone: &JoinUndone, province: &str) -> Result<i64> {
     let sum = undone.other_spent.iter().find(|sum| sum.province == province);
     sum.map_or(Ok(0), |sum| signed_fen(&sum.spent))

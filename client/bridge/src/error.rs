@@ -92,7 +92,7 @@ impl fmt::Display for BridgeError {
     }
 }
 
-/// The error for something that only a later version writes.
+/// The error for a value that only a later version of the software can have written.
 pub fn unreadable(what: Message) -> BridgeError {
     BridgeError::new(Exit::WrongState, message!("this version cannot read {what}", what))
         .next(message!("upgrade gongji-bridge"))

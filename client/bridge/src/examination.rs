@@ -1,4 +1,4 @@
-//! What `check` needs for either kind of book to examine it on a test account.
+//! The parts of `check` that both kinds of book share to test the calls on a test account.
 
 use crate::error::{BridgeError, Exit, Result};
 use client::Yuan;
@@ -8,7 +8,7 @@ use std::process::Stdio;
 
 /// The least balance of a test account above its floor, in fen.
 pub const MIN_BALANCE: i64 = 100;
-/// The amount of most calls. It loses a fen on its way through a floating-point number of yuan.
+/// The amount of most test calls, in fen. A book that converts 0.29 yuan through floating point loses a fen.
 pub const AMOUNT: i64 = 29;
 
 /// The account on which the calls are tried.
@@ -29,7 +29,8 @@ pub fn unsuitable_account(what: Message) -> BridgeError {
     ))
 }
 
-/// Runs the province's own payment. Its exit code does not count, because a refusal may be an error.
+/// Runs `--pay-command`. Its exit code is ignored, because the command may report a refused payment as an
+/// error.
 pub async fn pay(command: &str) -> Result<()> {
     let mut shell = tokio::process::Command::new("sh");
     shell.args(["-c", command]).stdin(Stdio::null()).stdout(Stdio::null());
@@ -38,7 +39,7 @@ pub async fn pay(command: &str) -> Result<()> {
     })
 }
 
-/// The error for a payment that fails in any case, and so proves nothing.
+/// The error for a `--pay-command` that fails even with nothing frozen, and so proves nothing.
 pub fn pays_nothing() -> BridgeError {
     let what = message!("--pay-command pays nothing from the test account, even while nothing is frozen");
     BridgeError::new(Exit::Usage, what)

@@ -1,5 +1,5 @@
-//! The ledger's side of a changeover: waits for its date, says who may book on either side of it, and ends the quotas of a
-//! province that leaves.
+//! The ledger's side of a changeover: waits for its date, decides which task may call the book before and
+//! after it, and ends the quotas of a province that leaves.
 
 use crate::error::{BridgeError, Exit, Result, mask};
 use crate::ledger::{Ledger, LedgerStatus, ledger_error, time_of};
@@ -9,7 +9,7 @@ use program::message;
 use std::time::{Duration, SystemTime};
 use tokio::time::sleep;
 
-/// The tick interval of a command. It is shorter than that of the service, because somebody waits.
+/// The tick interval of a command. It is shorter than that of the service, because a user is waiting.
 pub const TICK_INTERVAL: Duration = Duration::from_millis(100);
 /// The limit of persons whose relations are ended at the same time.
 pub const MAX_CONCURRENT_RELEASES: usize = 64;
@@ -27,11 +27,11 @@ pub enum AccountKeeping {
 
 /// The purpose for which a bridge follows the feed.
 ///
-/// While the ledger keeps the accounts, its list says that a book must have spent all frozen money. Any client of the
-/// province can cause that by mistake, so only a hand-back acts on such a list.
+/// While the ledger keeps the accounts, its account list tells the book to spend all frozen money. Any client
+/// of the province can switch to that state by mistake, so only a hand-back acts on such a list.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Task {
-    /// It waits while the ledger keeps the accounts.
+    /// The long-running service. It waits while the ledger keeps the accounts.
     Service,
     /// `take-over` or `leave`.
     Command,
@@ -54,7 +54,7 @@ impl Task {
     }
 }
 
-/// The error for accounts that the ledger keeps, with the two ways on.
+/// The error that the ledger keeps the accounts. It suggests switching back, or a hand-back.
 pub fn ledger_keeps_accounts(province: &str) -> BridgeError {
     BridgeError::new(Exit::WrongState, message!("the ledger keeps the accounts, so the bridge books nothing")).next(
         message!(
@@ -69,7 +69,8 @@ pub fn millis(time: SystemTime) -> u64 {
     time.duration_since(SystemTime::UNIX_EPOCH).map_or(0, |since| since.as_millis() as u64)
 }
 
-/// True if the accounts are externally held by a later changeover than the one at this time, which the ledger still has.
+/// True if the changeover at `changeover_ms` is still in the ledger's history, and a later one has made the
+/// accounts externally held again.
 pub async fn have_come_back(ledger: &Ledger, status: &LedgerStatus, changeover_ms: u64) -> Result<bool> {
     if !status.is_externally_held() || millis(status.since()) <= changeover_ms {
         return Ok(false);
@@ -79,8 +80,9 @@ pub async fn have_come_back(ledger: &Ledger, status: &LedgerStatus, changeover_m
     Ok(versions.iter().any(|version| version.outside && millis(time_of(version.effective)) == changeover_ms))
 }
 
-/// False if the feed from an index on shows that the ledger has credited nothing while it kept the accounts. The book then
-/// lacks only payments and refunds. A credit may be a balance that the book has, too, so only an operator can book it.
+/// False if the feed from index `from` on shows no credit made while the ledger kept the accounts. The book
+/// then lacks only payments and refunds. A credit may duplicate a balance that the book already has, so it
+/// needs an operator's decision.
 pub async fn may_have_credited(ledger: &Ledger, status: &LedgerStatus, mut from: u64) -> Result<bool> {
     let mut feed = ledger.client.feed(Some(from)).skipping_unreachable_nodes();
     while from.cast_signed() <= status.index {
@@ -145,7 +147,8 @@ pub async fn release(ledger: &Ledger, donor: &str) -> Result<usize> {
         match client.release_relation(&relation.relation).send().await.map_err(ledger_error)? {
             Outcome::Done(_) => released += 1,
             Outcome::Refused(refused) if refused.reason == Reason::RelationNotActive => {}
-            // Its money stays in the tables, so the command says that it has not finished.
+            // The relation's money stays in the bridge's tables, so the command will report that it has not
+            // finished.
             other => tracing::warn!(
                 relation = relation.relation,
                 "not ended: {:?}",

@@ -15,10 +15,11 @@ use tonic::Code;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 /// The timeout of a query, with its attempts at several nodes.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(6);
-/// The rule level from which the ledger notes comparisons. Older nodes would take the report for one about persons.
+/// The rule level from which the ledger records book comparisons. Older nodes would mistake the report for an
+/// export of persons.
 const COMPARISON_LEVEL: u32 = 10;
 
-/// The nodes of the settings.
+/// A client for the nodes that the settings name.
 #[derive(Clone, Debug)]
 pub struct Ledger {
     pub client: Client,
@@ -39,11 +40,11 @@ pub struct LedgerStatus {
     pub time: SystemTime,
     /// The same moment by this machine's clock.
     pub at: Instant,
-    /// The changes of the accounts' keeper, past and future.
+    /// The past and scheduled changes of who keeps the accounts: the ledger or the book.
     changes: Vec<KeeperChange>,
 }
 
-/// The moment at which the accounts go outside the ledger, or come back inside.
+/// A moment at which the accounts become externally held, or return to the ledger.
 #[derive(Clone, Copy, Debug)]
 struct KeeperChange {
     from: SystemTime,
@@ -74,12 +75,12 @@ impl LedgerStatus {
         self.last_change().is_some_and(|change| change.is_externally_held)
     }
 
-    /// The time since which the accounts have their keeper.
+    /// The time of the last changeover between ledger and book.
     pub fn since(&self) -> SystemTime {
         self.last_change().map_or(SystemTime::UNIX_EPOCH, |change| change.from)
     }
 
-    /// The time at which they will get the other keeper.
+    /// The time of the next scheduled changeover, if any.
     pub fn until(&self) -> Option<SystemTime> {
         self.changes.iter().map(|change| change.from).find(|from| *from > self.time)
     }
@@ -173,7 +174,7 @@ impl Ledger {
                     rule_level: info.rule_level,
                 });
             }
-            // A query passes over a node that has no ledger yet.
+            // This node has no ledger yet. A query makes the client switch to a node that has one.
             client.province(&self.province).await.map_err(ledger_error)?;
         }
         Err(BridgeError::new(Exit::Unreachable, message!("ledger: no node names its cluster")))

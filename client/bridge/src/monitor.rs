@@ -45,7 +45,7 @@ pub struct Progress {
     pub applications: usize,
     /// The accounts that wait for a debit, as far as they were read.
     pub debits: usize,
-    /// The index since which the first of them waits.
+    /// The log index since which the oldest pending debit has been waiting.
     pub oldest_debit: Option<i64>,
     /// The accounts for which the book has refused a call.
     pub refused: i64,
@@ -53,7 +53,7 @@ pub struct Progress {
     pub waiting: i64,
     /// The accounts whose quotas do not pay, because the book does not cover them.
     pub uncovered: i64,
-    /// The freed ids that are not used until an operator confirms them.
+    /// The number of ids that a person has lost, and that are not used until an operator confirms them.
     pub freed_ids: i64,
     /// True once this process has tried every call that was waiting.
     pub has_tried_all: bool,
@@ -129,7 +129,7 @@ pub struct Monitor {
     failing: Mutex<BTreeSet<&'static str>>,
 }
 
-/// The reasons of declines that a donor cannot remove by herself.
+/// The decline reasons that only an operator can resolve, not the donor.
 const NEED_AN_OPERATOR: [DeclineReason; 2] = [DeclineReason::AccountUnknown, DeclineReason::Other];
 
 fn counters(label: &'static str, values: &[&'static str]) -> Counters {

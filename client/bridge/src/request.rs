@@ -11,8 +11,8 @@ use client::v1::{
 use client::{Error, Outcome, Prepared, Reason, Refused, RequestId, Submitter};
 use std::time::{Duration, SystemTime};
 
-/// The ledger refuses a debit this long after the accounts were last seen outside. A debit takes all that is available,
-/// so none may arrive after the hand-back.
+/// A debit expires this long after the accounts were last seen to be externally held. A debit takes all
+/// available money, so none may arrive after the hand-back.
 pub const DEBIT_WINDOW: Duration = Duration::from_secs(5);
 
 /// A request to the ledger.
@@ -32,7 +32,7 @@ pub enum LedgerRequest {
     },
 }
 
-/// The end of a request.
+/// The result of a request to the ledger.
 pub enum RequestResult {
     /// The feed will show its effect.
     Answered,
@@ -63,7 +63,7 @@ async fn submit(submitter: &Submitter, call: impl Into<Prepared>) -> Result<Opti
     final_refusal(submitter.submit(call).await)
 }
 
-/// Sets the coverage of an account. Below rule level 6, nodes take the verb for a malformed one.
+/// Sets the coverage of an account. Below rule level 6, nodes reject this transaction type as malformed.
 async fn set_coverage(ledger: &Ledger, person: &str, covered: bool) -> Result<RequestResult, String> {
     let outcome = ledger.client.call(SetCoverage { person: person.into(), covered }).send().await;
     if matches!(outcome, Err(Error::Malformed { .. })) {
@@ -71,7 +71,8 @@ async fn set_coverage(ledger: &Ledger, person: &str, covered: bool) -> Result<Re
         return Ok(RequestResult::Answered);
     }
     match final_refusal(outcome)?.map(|refused| refused.reason) {
-        // After the last two, the account has left the province or has gone inside, so the mark has no effect.
+        // The last two mean that the account has left the province or is kept by the ledger again, so
+        // coverage does not matter.
         None | Some(Reason::StatusUnchanged | Reason::NotPermitted | Reason::AccountInside) => {
             Ok(RequestResult::Answered)
         }
@@ -118,7 +119,8 @@ pub async fn execute(
                 None | Some(Refused { reason: Reason::ApplicationNotOpen, .. }) => {
                     return Ok(RequestResult::Answered);
                 }
-                // Also after `ReferenceUsed`: if an earlier copy has funded it, the decline is refused.
+                // Declining is safe even after `ReferenceUsed`: if an earlier attempt has funded the
+                // application, the decline is refused.
                 Some(Refused { reason, .. }) => {
                     tracing::debug!(application, "{}", refusal("a funding", reason));
                     (application, DeclineReason::Other)

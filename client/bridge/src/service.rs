@@ -10,10 +10,10 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::TcpListener;
 
-/// The interval at which the service looks at what waits. New events never wait for it.
+/// The interval at which the service polls for pending work. New events are handled at once.
 pub const TICK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Writes a line to stdout. A reader that has exited changes nothing.
+/// Writes a line to stdout, and ignores errors such as a closed pipe.
 pub fn print(line: String) {
     _ = writeln!(io::stdout(), "{line}");
 }
@@ -28,7 +28,8 @@ pub async fn start(settings: &Settings, monitor: &Arc<Monitor>) -> Result<()> {
     };
     let listener = TcpListener::bind(address).await.map_err(listen_error)?;
 
-    // This line tells people and scripts that the bridge runs. It waits for book and ledger by itself.
+    // Tells users and scripts that the bridge has started, even if the book or the ledger is not reachable
+    // yet.
     print(format!("ready monitor={}", listener.local_addr().map_err(listen_error)?));
     _ = sd_notify::notify(&[NotifyState::Ready]);
     tracing::info!(province = settings.province, version = env!("CARGO_PKG_VERSION"), "started");

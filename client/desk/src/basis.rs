@@ -1,7 +1,7 @@
-//! The basis of an item: those parts of the ledger's records on which the maker has decided.
+//! The basis of an item: the parts of the ledger's records on which its maker's decision rests.
 //!
-//! It is read for the draft, and again before the item goes on. It leaves out what moves in the ordinary course of a day, such
-//! as balances, unless the decision is about just that.
+//! It is read for the draft, and compared again before the item proceeds. It omits values that change
+//! routinely, such as balances, unless the decision is about them.
 
 use crate::error::Result;
 use crate::versions::Setting;
@@ -13,7 +13,7 @@ use proto::v1::{self as pb};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-/// The number of records or forecasts that one item asks for at a time.
+/// The number of concurrent queries or dry runs for one item.
 pub const PARALLEL_QUERIES: usize = 16;
 /// The most rows that a node puts into a page.
 const PAGE_ROWS: u32 = 1_000;
@@ -25,9 +25,9 @@ pub enum Record {
     Person(String),
     /// The parties and the state of a relation.
     Relation(String),
-    /// The same, and all that the donor has given or asked to give.
+    /// A relation, with all quota that the donor has given, offered or applied for.
     Quota(String),
-    /// The same, and the part of it that is left.
+    /// Like `Quota`, with the unused part of the quota.
     UnusedQuota(String),
     Offer(String),
     /// Where an institution is, and whether it is suspended.
@@ -135,7 +135,7 @@ async fn read_lines(
         pages = pages.payee(province_of(&first.payee));
     }
     let rows = match pages.all().await {
-        // The month is not closed, which the forecast tells the maker.
+        // The month is not closed. The maker learns that from the dry run.
         Err(client::Error::Absent { .. }) => Vec::new(),
         rows => rows?,
     };
@@ -173,11 +173,11 @@ fn relation_facts(relation: &pb::Relation) -> Value {
     json!({"donor": relation.donor, "beneficiary": relation.beneficiary, "state": relation.state})
 }
 
-/// A raise adds to the quota. So of two drafts that were made from the same page, only one may go through.
+/// A raise adds to the quota, so of two drafts that were based on the same quota, only one may succeed.
 fn quota_facts(relation: &pb::Relation) -> Value {
     json!({
         "relation": relation_facts(relation),
-        // The limit of direct aid is all that it has paid.
+        // For direct aid, `limit` is the total paid so far, which changes routinely.
         "limit": relation.direct.is_none().then_some(&relation.limit),
         "expires_at": relation.expires_at.map(|time| time.to_string()),
         "offers": relation.offers,
@@ -189,7 +189,7 @@ fn unused_quota_facts(relation: &pb::Relation) -> Value {
     json!({"quota": quota_facts(relation), "unused": relation.unused, "historic": relation.historic})
 }
 
-/// The facts that matter to a province. The other side's confirmation never does.
+/// The facts of a clearing line that matter to `province`. The other side's confirmation never does.
 fn line_facts(line: &pb::ClearingLine, purpose: LineUse, province: &str) -> Value {
     match purpose {
         LineUse::Confirm => {
@@ -212,8 +212,9 @@ fn line_facts(line: &pb::ClearingLine, purpose: LineUse, province: &str) -> Valu
     }
 }
 
-/// What a forecast promises beyond the records: whose money pays a premium or a withdrawn recovery, or which relations a
-/// death ends. None for every other forecast.
+/// The effects of a dry run that the records do not show, and that must not change before sending: whose
+/// money pays a premium or a withdrawn recovery, or which relations a death ends. None for every other dry
+/// run.
 pub fn promise(forecast: &Outcome) -> Option<Value> {
     let Outcome::Done(success) = forecast else { return None };
     let events = || success.events.iter().filter_map(|event| event.kind.as_ref());

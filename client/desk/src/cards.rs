@@ -1,6 +1,8 @@
-//! Remembers the masked numbers of the cards that each clerk has typed last, for her pages and her items.
+//! Remembers the masked identity numbers that each clerk has typed most recently, to show them on pages and
+//! in items.
 //!
-//! They come from the desk and not from the browser, so a maker cannot show an approver somebody else's number.
+//! They come from the desk and not from the browser, so a maker cannot show an approver somebody else's
+//! number.
 
 use identity::half_width;
 use parking_lot::Mutex;

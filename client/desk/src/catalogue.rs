@@ -1,11 +1,12 @@
-//! The verbs without a form of their own. The page makes their forms from the descriptors of the API.
+//! The transaction types without a dedicated form. The page generates their forms from the descriptors of the
+//! API.
 
 use client::trust::Office;
 use program::i18n::{chinese, chinese_value, in_chinese, in_english};
 use serde_json::{Value, json};
 use wire::transaction_types::{Choice, Field, Form, TRANSACTION_TYPES, TransactionType};
 
-// The verbs by the offices that may send them. A test compares them with the table of rights.
+// The transaction types, by the offices that may send them. A test compares them with the table of rights.
 const OF_NATION: &str = "activate_rules adjust_prepayment register_area register_province set_area_open set_calendar \
     set_policy set_time_back";
 const OF_NATION_AND_PROVINCES: &str =
@@ -72,13 +73,13 @@ fn is_for(office: Office, transaction_type: &str) -> bool {
     lists.iter().flat_map(|list| list.split_whitespace()).any(|name| name == transaction_type)
 }
 
-/// True if some office has this verb in the shared form.
+/// True if the generic form has this transaction type for any office.
 pub fn has(transaction_type: &str) -> bool {
     WITHDRAWN.contains(&transaction_type)
         || [Office::National, Office::Province(0)].into_iter().any(|office| is_for(office, transaction_type))
 }
 
-/// All these verbs, with their fields in both languages.
+/// All transaction types of the generic form, with their fields in both languages.
 pub fn to_json(office: Office) -> Value {
     let describe = |transaction_type: &TransactionType| {
         json!({

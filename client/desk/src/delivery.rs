@@ -1,7 +1,7 @@
-//! Sends the transactions of a released item until the ledger has answered each one for good.
+//! Sends the transactions of a released item until each has a final result.
 //!
-//! Their request ids are in the store, so they may be sent any number of times, also by a later process. What may have reached
-//! the ledger stays unknown until the ledger itself says what became of it.
+//! Their request ids are in the store, so they may be sent any number of times, also by a later process. A
+//! transaction that may have reached the ledger stays unknown until the ledger reports its result.
 
 use crate::item::{Item, State};
 use crate::results::{self, is_refusal};
@@ -26,7 +26,8 @@ enum Verdict {
     NotSent,
     /// It may have been done, or may still be.
     Unknown,
-    /// The ledger has forgotten ids of this age. It will not be done from now on, but it may have been.
+    /// The request id has expired. The transaction cannot be applied any more, but an earlier attempt may
+    /// have been.
     Expired,
 }
 
@@ -38,12 +39,12 @@ pub struct Delivery {
     item: Item,
     /// True if an earlier attempt may have reached the ledger.
     may_have_reached: bool,
-    /// True until the first attempt, just before which the item was reviewed.
+    /// True until the first attempt, because the item's basis was checked just before it.
     is_reviewed: bool,
 }
 
 impl Delivery {
-    /// `is_first` is true only for the process and the request that have released the item.
+    /// `is_first` is true only in the request that has released the item, when no earlier attempt can exist.
     pub fn new(client: &Client, item: Item, is_first: bool) -> Delivery {
         let mut sender = client.on_behalf_of(&item.sender());
         if let Some(check) = &item.check {
@@ -93,7 +94,8 @@ impl Delivery {
         Ok(versions::has_others(&present, seen, &own.collect::<Vec<_>>()))
     }
 
-    /// The steps to send now. Those of a clearing or a case go together. Any other one goes only when all before it were done.
+    /// The steps to send now. Those of a clearing or a recovery case are sent together. Any other step waits
+    /// until all earlier ones have succeeded.
     fn due_steps(&self) -> Vec<usize> {
         let steps = &self.item.steps;
         let unanswered = (0..steps.len()).filter(|step| steps[*step].result.is_none());
@@ -177,7 +179,8 @@ fn judge(answer: Result<Outcome, client::Error>, may_have_reached: bool) -> Verd
     }
 }
 
-/// The result of a recorded decision, without its events. None for a refusal that says nothing about other copies.
+/// The result of a recorded decision, without its events. None for a refusal that is not final, because
+/// another copy of the request may have succeeded.
 pub fn recorded_result(decision: &pb::DecisionRecord) -> Option<pb::Result> {
     let not_final =
         [Reason::RequestExpired, Reason::RequestTooEarly, Reason::NotBegun, Reason::RequestReused];

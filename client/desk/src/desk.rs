@@ -23,17 +23,17 @@ use tokio::sync::Semaphore;
 /// The classes of HTTP statuses, from 200 on.
 pub const STATUS_CLASSES: [&str; 4] = ["2xx", "3xx", "4xx", "5xx"];
 
-/// The login under which the desk asks the ledger for itself. Its own name has no rights.
+/// The login for the desk's own queries, because the desk's certificate has no rights without a login.
 const PROBE_LOGIN: &str = "health-check";
 
-/// The service for the clerks of one province, or of the nation.
+/// The service for the clerks of one province, or of the national agency.
 pub struct Desk {
-    /// The settings of the start. Those that a reload changes are in the credentials.
+    /// The settings at startup. Those that a reload can change are in `credentials`.
     pub(crate) settings: Settings,
     /// The client with the desk's own certificate. Each call must name the person for whom it is made.
     pub(crate) client: Client,
     pub(crate) person_key: Option<PersonKey>,
-    /// The folder that replaces the pages in the program.
+    /// A folder of web pages that is served instead of the built-in ones.
     pub(crate) console_files: Option<PathBuf>,
     pub(crate) workflow: Arc<Workflow>,
     pub(crate) downloads: Downloads,
@@ -136,13 +136,13 @@ impl Desk {
         }
     }
 
-    /// A client for the desk's own questions, which gives up soon.
+    /// A client with a short timeout, for the desk's own queries.
     pub(crate) fn probing_client(&self) -> Client {
         self.client.on_behalf_of(&staff_name(self.settings.office, PROBE_LOGIN)).within(PROBE_TIMEOUT)
     }
 
-    /// Replaces the staff and the certificates by those that `read` finds in a file. If anything is wrong with it, the former
-    /// ones stay, except for the staff whom it does not name any more.
+    /// Reloads the staff and the certificates from the settings that `read` returns. If the file is invalid,
+    /// the former ones stay, but staff whom it no longer names are still removed.
     pub fn reload(&self, file: &Path, read: impl FnOnce() -> Result<Settings, CliError>) {
         let new = program::i18n::in_english(|| {
             let settings = read()?;

@@ -14,7 +14,8 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio_util::io::ReaderStream;
 use uuid::Uuid;
 
-/// The most files that are written at once. Further ones wait, so that the counters keep their processor time.
+/// The most files that are written at once. Further ones wait, to leave CPU time for the clerks at the
+/// counters.
 const MAX_CONCURRENT: usize = 2;
 /// The size of the pieces in which a file is sent.
 const CHUNK_BYTES: usize = 64 << 10;
@@ -25,7 +26,7 @@ pub struct Downloads {
     permits: Arc<Semaphore>,
 }
 
-/// A file that is open, and is in no folder any more.
+/// An open file that is already unlinked from its folder.
 pub struct Download {
     pub name: String,
     file: File,
@@ -62,8 +63,8 @@ impl Downloads {
         self.permits.clone().acquire_owned().await.map_err(|_| Error::bug())
     }
 
-    /// Lets `work` write a file into a new folder, and return its name. It runs on a thread of its own. That thread owns
-    /// the folder, so it is removed even if the browser has left.
+    /// Runs `work` on a blocking thread. It must write a file into the given new folder, and return the
+    /// file's name. The thread owns the folder, so the folder is removed even if the browser disconnects.
     pub async fn write(
         &self,
         work: impl FnOnce(&Path) -> Result<String> + Send + 'static,

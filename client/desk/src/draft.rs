@@ -1,4 +1,5 @@
-//! Makes a draft of what a clerk has typed: checks the role and the fields, reads the basis, and forecasts.
+//! Makes a draft of what a clerk has typed: checks the role and the fields, reads the basis, and does a dry
+//! run.
 
 use crate::basis::{self, PARALLEL_QUERIES, Record};
 use crate::error::{Error, Result};
@@ -20,7 +21,8 @@ use std::time::SystemTime;
 use uuid::Uuid;
 use wire::json::JsonCodec;
 
-/// The most transactions of an item. A province with 22 areas then confirms and pays a whole month in six.
+/// The most transactions in an item. A province with 22 areas then needs six items to confirm and pay a
+/// month.
 const MAX_STEPS: usize = 5_000;
 const MAX_NOTE_CHARS: usize = 200;
 
@@ -42,7 +44,7 @@ struct Checked {
     caller: Office,
 }
 
-/// Checks a request, and makes an item of it. It has neither a basis nor forecasts yet.
+/// Checks a request, and makes an item of it. It has neither a basis nor dry runs yet.
 pub fn parse(maker: &Clerk, typed: Typed) -> Result<Item> {
     if !(1..=MAX_STEPS).contains(&typed.transactions.len()) {
         let text = || tr!("an item has between 1 and {} transactions", MAX_STEPS);
@@ -154,7 +156,7 @@ fn canonical(typed: pb::Transaction, office: Office) -> Result<pb::Transaction> 
     Ok(pb::Transaction { request_id: String::new(), ..wire::transaction_to_proto(&read) })
 }
 
-/// The ledger refuses a parameter outside its limits without naming it.
+/// Checks the ranges of parameters here, because the ledger's refusal would not name the field.
 fn check_limits(call: &ledger::Call) -> Result<()> {
     let fault = match call {
         ledger::Call::SetPolicy(payload) => {
@@ -189,7 +191,7 @@ impl Checked {
     }
 }
 
-/// Adds the basis, the forecasts and the particulars to a new item.
+/// Adds the basis, the dry runs and the particulars to a new item.
 pub async fn complete(client: &Client, maker: &Clerk, item: &mut Item) -> Result<()> {
     item.basis = read_basis(client, item).await?;
     // A city's clerk prepares this in the province's name, so the ledger cannot check that the person is the city's.
@@ -215,13 +217,14 @@ fn carry_forward(maker: &Clerk, item: &mut Item) -> Result<()> {
     Ok(())
 }
 
-/// Replaces the forecasts of an item by those of this moment.
+/// Repeats the dry run of each step of an item, and stores the results.
 pub async fn dry_run_all(sender: &Client, item: &mut Item) -> Result<()> {
     let forecasts = stream::iter(0..item.steps.len()).map(|step| forecast(sender, &item.steps[step]));
     let forecasts: Vec<Read<Outcome>> = forecasts.buffered(PARALLEL_QUERIES).try_collect().await?;
     item.drafted_at_index = forecasts.iter().map(|forecast| forecast.index).max();
     for (place, (step, Read { value: forecast, .. })) in item.steps.iter_mut().zip(forecasts).enumerate() {
-        // The day of a death is forecast before the death is registered, so this refusal says nothing.
+        // The dry run of the date of death does not see the step that registers the death, so ignore this
+        // refusal.
         if place > 0
             && matches!(&forecast, Outcome::Refused(refused) if refused.reason == Reason::NotDeceased)
         {
@@ -234,8 +237,8 @@ pub async fn dry_run_all(sender: &Client, item: &mut Item) -> Result<()> {
     Ok(())
 }
 
-/// The steps whose records or promises are not those of the draft any more. Unless the item is divisible, they stand or
-/// fall together.
+/// The steps whose basis or promised effects have changed since the draft. Unless the item is divisible, a
+/// change affects all steps.
 pub async fn changed_steps(client: &Client, item: &Item) -> Result<Vec<usize>> {
     let all = 0..item.steps.len();
     let sender = client.on_behalf_of(&item.sender());

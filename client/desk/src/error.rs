@@ -45,14 +45,16 @@ impl Error {
         Error::new(StatusCode::FORBIDDEN, reason, text)
     }
 
-    /// The error for a field of a transaction. Its path begins with the verb, which the answer leaves out.
+    /// The error for a field of a transaction. `path` begins with the transaction type, which the answer
+    /// leaves out.
     pub fn malformed(path: &str, problem: &str) -> Error {
         let field = path.split_once('.').map_or(path, |(_, inside)| inside);
         let name = field.rsplit('.').next().unwrap_or_default();
         Error::bad_request("MALFORMED", || describe(name, problem)).at(field)
     }
 
-    /// The error for a number outside its limits. The page has them in the units of its form.
+    /// The error for a number outside its limits. It includes the limits, so that the page can show them in
+    /// the form's units.
     pub fn out_of_range(field: &str, limits: RangeInclusive<u64>) -> Error {
         let (least, most) = limits.into_inner();
         let name = field.rsplit('.').next().unwrap_or_default();
@@ -93,7 +95,7 @@ impl Error {
     }
 }
 
-/// Says what is wrong with a field. Of the values that clerks type, it says how to write them.
+/// Says what is wrong with a field. For amounts, days and case numbers, it shows the expected format.
 fn describe(name: &str, problem: &str) -> String {
     if problem.starts_with("is not an amount") {
         tr!("write the amount in yuan with two decimals, such as 98.60")
@@ -106,7 +108,7 @@ fn describe(name: &str, problem: &str) -> String {
     }
 }
 
-/// Parsers quote what they cannot read, and that may be an identity number.
+/// Hides identity numbers, because parsers quote the input that they cannot read.
 fn masked(text: &str) -> String {
     replace_secrets(text, |_| "***".into())
 }

@@ -55,7 +55,7 @@ pub enum Format {
     Xlsx,
 }
 
-/// What somebody has asked for.
+/// A request for an export.
 pub struct Export<Test> {
     pub workflow: Arc<Workflow>,
     pub search: Search,
@@ -123,7 +123,8 @@ fn row(item: &Item, step: &Step) -> Vec<Cell> {
     };
     let record = ["relation", "payment", "recovery"].into_iter().find_map(|name| fields[name].as_str());
     let particulars = record.and_then(|id| item.particulars.as_ref()?.get(id));
-    // The first of some fields that the transaction has, or its party, or its record.
+    // The first of the named fields that is found in the transaction, its party, or the particulars of its
+    // record.
     let field = |names: &[&str]| {
         let sources = [fields, &fields["party"]].into_iter().chain(particulars);
         cell(sources.flat_map(|source| names.iter().filter_map(|name| source[name].as_str())).next())

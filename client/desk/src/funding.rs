@@ -1,6 +1,7 @@
-//! Learns whether a province's book has agreed to a quota. Until then, the item is only applied for.
+//! Finds out whether a province's book has funded a quota. Until then, the item has the state `Applied`.
 //!
-//! The desk asks when somebody needs to know, and keeps the answer, so that a slip never changes afterwards.
+//! The desk asks the ledger on demand, and stores the answer, so that a printed slip never changes
+//! afterwards.
 
 use crate::error::Result;
 use crate::item::{Item, State};
@@ -12,7 +13,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use wire::json::JsonCodec;
 
-/// Items are shown also while the ledger is silent.
+/// A short timeout, so that items can be shown while the ledger does not answer.
 const DEADLINE: Duration = Duration::from_secs(2);
 
 /// The same items, with the answers that have come for their applications.

@@ -1,7 +1,8 @@
-//! Decides which gifts at a counter need a second person. The setting `approve_gifts_above` is the threshold.
+//! Decides which gifts at a counter need two-person approval. The setting `approve_gifts_above` is the
+//! threshold.
 //!
-//! The desk's items of 30 days are added up for the donor and for the beneficiary. So neither several days, nor several clerks,
-//! relatives or donors get round the threshold.
+//! The desk's items of the last 30 days are added up for the donor and for the beneficiary. So splitting a
+//! gift across days, clerks, relatives or donors does not evade the threshold.
 
 use crate::error::Result;
 use crate::item::{Concern, Item, State};
@@ -62,7 +63,8 @@ pub async fn concern(
                     threshold: threshold.to_string(),
                 })
             }
-            // The ledger hides the relations of another office's person, but the desk knows whom it has bound.
+            // The ledger hides the relations of another office's person, so the desk's own items are
+            // searched, too.
             Gift::Marriage => {
                 let married = earlier.iter().filter(|other| gift_of(other) == Some(Gift::Marriage));
                 let mut spouses: Vec<String> = married.flat_map(Item::persons).collect();

@@ -9,8 +9,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::SystemTime;
 
-/// The items from a time on, the newest first. The ledger knows a person's former ids, if the client may read the person.
-/// A wrong id is known only from the item that has freed it, and is somebody else's afterwards.
+/// The items about a person since `from`, newest first. Former ids come from the ledger, if the client may
+/// read the person. A wrong id is found through the item that has freed it, and counts only until then,
+/// because it is somebody else's afterwards.
 pub async fn items_about(
     client: &Client,
     store: &Arc<Store>,

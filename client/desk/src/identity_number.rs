@@ -1,4 +1,4 @@
-//! Identity numbers: turns them into ids, and finds them in texts where they must not stand.
+//! Identity numbers: turns them into ids, and detects them in texts where they are not allowed.
 
 use crate::error::{Error, Result};
 use axum::http::StatusCode;
@@ -72,7 +72,7 @@ pub fn refuse_in(text: &str) -> Result<()> {
     Err(Error::bad_request("IDENTITY_NUMBER", || tr!("an identity number must not be written here")))
 }
 
-/// Refuses such a number in any field of a JSON value, which stands at a path.
+/// Refuses an identity number in any field of a JSON value. `path` is the value's own path, for the error.
 pub fn refuse_in_fields(value: &Value, path: &str) -> Result<()> {
     match value {
         Value::Object(fields) => fields.iter().try_for_each(|(name, value)| {
@@ -86,8 +86,8 @@ pub fn refuse_in_fields(value: &Value, path: &str) -> Result<()> {
 
 /// True if a text has a valid number of an identity card, whole or typed in groups.
 ///
-/// A part of a longer run of digits does not count. Banks have a date in their references, and every eleventh of these would
-/// pass for a card.
+/// A part of a longer run of digits does not count. Bank references contain a date, so one in eleven would
+/// pass the check digit by chance.
 fn has_card_number(text: &str) -> bool {
     let plain = |letter: char| if is_blank(letter) { ' ' } else { half_width(letter).to_ascii_uppercase() };
     let text: String = text.chars().map(plain).collect();

@@ -115,7 +115,7 @@ pub struct Step {
     /// The transaction, without a request id.
     pub transaction: Value,
     pub forecast: Option<Value>,
-    /// The part of the forecast that must still hold when the item goes on.
+    /// The effects of the dry run that must be unchanged when the item proceeds.
     pub promise: Option<Value>,
     /// It is made when the item is released, and stored before anything is sent.
     pub request_id: Option<String>,
@@ -146,7 +146,8 @@ pub struct Item {
     pub check: Option<Check>,
     pub released_at: Option<SystemTime>,
     pub outdated_by: Option<Outdated>,
-    /// True if its outcome stays unknown, because the ledger has forgotten its request ids, or its setting has changed.
+    /// True if the desk has stopped sending it with its outcome unknown, because its request ids have
+    /// expired, or somebody else has changed its setting.
     pub is_given_up: bool,
     /// The month whose clearing it is about.
     pub month: Option<String>,
@@ -162,12 +163,13 @@ pub struct Item {
     /// The bank's reference of each transfer, by the payee's province.
     #[serde(default)]
     pub references: BTreeMap<String, String>,
-    /// The earlier items that have marked a payment with one of its references, by the reference.
+    /// For each bank reference that was used before, the id of the earlier item that has used it.
     #[serde(default)]
     pub same_references: BTreeMap<String, String>,
     #[serde(default)]
     pub concern: Option<Concern>,
-    /// What its slip names of relations and payments, by their ids. None in an item of 0.6.0 or before.
+    /// The details of relations and payments that its slip prints, by their ids. None in an item of 0.6.0 or
+    /// before.
     #[serde(default)]
     pub particulars: Option<BTreeMap<String, Value>>,
     /// Its application for quota, once the province's book has answered that or it has lapsed.
@@ -217,7 +219,7 @@ impl From<&Clerk> for Signer {
 }
 
 impl Step {
-    /// Its verb, and the fields of that.
+    /// The transaction type and its fields.
     pub fn call(&self) -> (&str, &Value) {
         let mut parts = self.transaction.as_object().into_iter().flatten();
         let (transaction_type, fields) =
@@ -225,7 +227,7 @@ impl Step {
         (transaction_type, fields)
     }
 
-    /// Its events of a kind: those of the result, or else of the forecast.
+    /// Its events of a kind: those of the result, or else of the dry run.
     pub fn events(&self, kind: &str) -> impl Iterator<Item = &Value> {
         let outcome = self.result.as_ref().or(self.forecast.as_ref());
         let events = outcome.and_then(|outcome| outcome["events"].as_array());
@@ -249,7 +251,7 @@ impl Step {
         read.expect("the desk has written this transaction, and the API keeps all its names")
     }
 
-    /// The transaction as it is sent. Before the release it has a new request id each time, for forecasts.
+    /// The transaction as it is sent. Before the release it gets a new request id each time, for dry runs.
     pub fn prepared(&self) -> Prepared {
         let request_id = self.request_id.clone().unwrap_or_else(|| RequestId::fresh().to_string());
         Prepared::new(&pb::Transaction { request_id, ..self.message() }).expect("the desk has made this id")
@@ -266,7 +268,8 @@ impl Item {
         self.state == State::Unknown && !self.is_given_up
     }
 
-    /// True if each step stands for itself: the lines of a clearing, and the recoveries of a case.
+    /// True if the steps succeed or fail independently: the lines of a clearing, and the recoveries of a
+    /// case.
     pub fn is_divisible(&self) -> bool {
         self.month.is_some() || self.steps[0].call().0 == "recover"
     }
@@ -333,7 +336,7 @@ impl Item {
         self.maker.login == clerk.login
     }
 
-    /// True if the maker, as the settings have this person now, could still make it.
+    /// True if the maker still has the office and the role with which the item was made.
     pub fn could_be_made_by(&self, maker: &Clerk) -> bool {
         maker.office == self.office && maker.has(self.role)
     }
@@ -390,7 +393,8 @@ impl Item {
         Setting::of(transaction_type, fields)
     }
 
-    /// What it does to a setting. The later versions are as it leaves them. Items of 0.5.0 have not kept the versions.
+    /// How the item changes a setting, including its changes to later versions. None for items of 0.5.0,
+    /// which lack the versions.
     pub fn replacement(&self) -> Option<Replacement> {
         let setting = self.setting()?;
         let mut replacement = setting.replacement(self.steps[0].call().1, self.basis.first()?.as_array()?)?;

@@ -1,4 +1,5 @@
-//! Compares a pseudonymisation key with those that the ledger has. Under another key, every person looks like a stranger.
+//! Compares a pseudonymisation key with those that the ledger has recorded. A wrong key yields ids that match
+//! nobody.
 
 use client::{Client, Error, KeyStatus};
 use identity::PersonKey;

@@ -1,4 +1,5 @@
-//! What a restore of the ledger has undone of an item, and what the item needs before it is sent again.
+//! Finds the steps of an item that a restore of the ledger has undone, and prepares the item to be sent
+//! again.
 
 use crate::basis::found;
 use crate::error::Result;
@@ -23,7 +24,7 @@ pub struct Loss {
 /// What has become of an application for quota, of which a restore may have lost the answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Funding {
-    /// The item has no such application, or it stands as the item says.
+    /// The item has no such application, or its state in the ledger matches the item.
     Unchanged,
     Open,
     /// Nobody has answered it in time, because the ledger was down or the bridge was not back yet.
@@ -99,8 +100,9 @@ impl Loss {
         })
     }
 
-    /// Lets an item name the records that have taken the place of lost ones. `successors` has those that this desk has made. A
-    /// relation that was bound again elsewhere is found by its two persons.
+    /// Replaces the ids of lost records in an item by those of their recreated successors. `successors` has
+    /// those that this desk has recreated. A relation that was bound again elsewhere is found by its two
+    /// persons.
     pub async fn rename(
         &self,
         client: &Client,
@@ -169,7 +171,8 @@ pub fn first_position(item: &Item) -> Option<(u64, u64)> {
         .min()
 }
 
-/// The ids of an item's lost decisions, each with the one that has taken its place. Records have the ids of their decisions.
+/// Maps the id of each lost decision of an item to that of its repetition. A record has the id of the
+/// decision that created it.
 pub fn successors(item: &Item) -> impl Iterator<Item = (String, String)> {
     item.steps.iter().filter_map(|step| {
         let (index, place) = results::position(step.lost_result.as_ref()?)?;
@@ -182,9 +185,10 @@ pub fn successors(item: &Item) -> impl Iterator<Item = (String, String)> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Prospect {
     Same,
-    /// It would be refused, or would return quota that a lost bill has spent. Others may still repeat what it lacks.
+    /// It would be refused, or would return quota that a lost bill has spent. That may change once others
+    /// have resent their lost transactions.
     Early,
-    /// The patient would owe other cash than the clerk has taken.
+    /// The patient would owe a different amount of cash than the clerk has taken.
     OtherCash,
 }
 

@@ -1,4 +1,5 @@
-//! What a slip names beyond the transactions and their results: the parties of relations and of payments.
+//! The details that a printed slip shows besides transactions and results: the parties of relations and of
+//! payments.
 //!
 //! They are read with the draft and kept with the item, so that a reprint equals the original.
 
@@ -44,7 +45,8 @@ async fn read_record(client: &Client, record: Record, first: &Step) -> Result<Op
                 "kinship": relation.kinship().as_str_name(),
                 "unused": relation.unused,
             });
-            // The ledger says nothing about the quota after an application, because the book has yet to agree.
+            // An application does not change the quota until the book funds it, so compute the quota that
+            // would result.
             if let Some(made) = first.events("application_made").next() {
                 let mut waiting = 0;
                 for application in &relation.applications {

@@ -1,6 +1,7 @@
-//! Finds out whether the ledger has done an item that the store calls unsent.
+//! Finds out whether the ledger has already applied an item that the store shows as unsent.
 //!
-//! A store from a backup lacks the request ids of later approvals. So the maker's decisions are compared with the steps.
+//! A store from a backup lacks the request ids of later approvals. So the maker's decisions are compared with
+//! the steps.
 
 use crate::delivery::{outcome, recorded_result};
 use crate::error::Result;

@@ -32,7 +32,7 @@ pub fn to_proto(outcome: Outcome) -> pb::Result {
     pb::Result { request_id, ..result }
 }
 
-/// A refusal that has no place in the log.
+/// A refused result without a log position.
 pub fn refusal(reason: Reason) -> pb::Result {
     pb::Result { outcome: pb::Outcome::Refused.into(), reason: reason.into(), ..pb::Result::default() }
 }
@@ -44,7 +44,7 @@ pub fn to_json(result: &pb::Result) -> Value {
     json
 }
 
-/// The result of a step with this verb that the desk leaves out, because its records have changed.
+/// The result for a step of this transaction type that the desk skips, because its records have changed.
 pub fn skipped(transaction_type: &str) -> Value {
     let text = || match transaction_type {
         "recover" => {

@@ -1,4 +1,4 @@
-//! The addresses of the desk, and their answers.
+//! The HTTP routes of the desk, and their handlers.
 
 mod guard;
 mod items;
@@ -29,7 +29,7 @@ use std::sync::Arc;
 /// The page at `/`.
 const INDEX: &str = "desk/index.html";
 
-/// All addresses. Pages are open to everybody, so that they can explain why somebody is not signed in.
+/// All routes. Pages need no sign-in, so that they can explain why a sign-in has failed.
 pub fn router(desk: Arc<Desk>) -> Router {
     Router::new()
         .route("/desk/me", get(me))
@@ -105,7 +105,8 @@ async fn identify(
     Ok(json_response(&json!(card)))
 }
 
-/// Fails unless the ledger has the desk's key at this moment. The nation may have changed the key since the start.
+/// Fails unless the ledger has the desk's key at this moment. The national agency may have changed the key
+/// since the start.
 async fn check_key(desk: &Desk, clerk: &Clerk) -> Result<()> {
     let Some(key) = &desk.person_key else { return Ok(()) };
     let client = desk.client.on_behalf_of(&clerk.ledger_name());

@@ -23,7 +23,8 @@ use tokio::time::timeout;
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(60);
 /// The longest wait for the head of a request. It is longer than the minute for which nginx keeps an idle connection.
 const HEAD_TIMEOUT: Duration = Duration::from_secs(75);
-/// The same once half of all connections are in use. Each browser keeps six, which would lock the next clerks out.
+/// The timeout once half of all connections are in use. Each browser keeps six idle ones, which would lock
+/// other clerks out.
 const BUSY_HEAD_TIMEOUT: Duration = Duration::from_secs(5);
 /// The limit of the head of a request. A sign-on proxy may pass large cookies on.
 const MAX_HEAD_BYTES: usize = 64 << 10;

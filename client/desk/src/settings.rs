@@ -21,19 +21,20 @@ use toml::Spanned;
 const CHECK_COMMAND: &str = "gongji desk --check --config";
 const DAY: Duration = Duration::from_secs(86_400);
 const DEFAULT_KEEP_ITEMS: Duration = DAY.saturating_mul(5 * 365);
-/// An item counts from its draft, and may wait for a week. Its maker must still find the outcome afterwards.
+/// An item's age counts from its draft, and it may wait a week for approval. Its maker must still find the
+/// outcome afterwards.
 const MIN_KEEP_ITEMS: Duration = DAY.saturating_mul(30);
 const DEFAULT_APPROVE_GIFTS_ABOVE: &str = "5000.00";
 const DEFAULT_MAX_CONNECTIONS: u32 = 2_000;
 const DEFAULT_LISTEN: ([u8; 4], u16) = ([127, 0, 0, 1], 7707);
 const DEFAULT_USER_HEADER: HeaderName = HeaderName::from_static("x-remote-user");
 
-/// The settings of the desk, which fit each other.
+/// The validated settings of the desk.
 #[derive(Clone, Debug)]
 pub struct Settings {
     /// `address:port` for browsers and the proxy. Port 0 takes a free port.
     pub listen: SocketAddr,
-    /// The province whose desk this is, or the nation.
+    /// The office that runs this desk: a province, or the national agency.
     pub office: Office,
     /// The file with the pseudonymisation key. Without it, the desk takes no card numbers.
     pub person_key_file: Option<PathBuf>,
@@ -141,8 +142,8 @@ impl Settings {
         Checker(file).settings()
     }
 
-    /// Refuses a desk at which the large gifts of a clerk would wait for ever. A reload does not ask for this, so that it can
-    /// always take a role away.
+    /// Fails if a counter clerk has no approver, so that large gifts would wait for ever. A reload skips this
+    /// check, so that it can always take a role away.
     pub(crate) fn require_approvers(&self) -> Result<(), CliError> {
         let has_approver = |clerk: &Clerk| {
             let others = self.staff.values().filter(|other| other.login != clerk.login);
@@ -164,7 +165,7 @@ impl Settings {
         Err(CliError::usage(what).next(next))
     }
 
-    /// The name of a change that a running desk cannot make.
+    /// The name of the first changed setting that takes effect only after a restart.
     pub(crate) fn needs_restart(&self, new: &Settings) -> Option<&'static str> {
         let changes = [
             ("listen", self.listen != new.listen),

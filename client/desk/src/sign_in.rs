@@ -1,7 +1,9 @@
-//! Finds the member of staff behind a request: by a personal certificate, or by the word of the sign-on proxy.
+//! Finds the member of staff behind a request: by a personal certificate, or by the header of the sign-on
+//! proxy.
 //!
-//! The handshake only proves that the client has the key of its certificate. The certificate itself is checked with each
-//! request. So a page can say why it is refused, and one that expires or is revoked stops working on an open connection.
+//! The handshake only proves that the client has the key of its certificate. The certificate itself is
+//! checked with each request. So a page can say why it is refused, and a certificate that expires or is
+//! revoked stops working on an open connection.
 
 use crate::error::Error;
 use crate::settings::{AuthorityFiles, ProxySettings, Settings, invalid};
@@ -95,7 +97,8 @@ impl Credentials {
 }
 
 impl Proxy {
-    /// The login in the header. Of two such headers, one may be the browser's own, so neither counts.
+    /// The login in the proxy's header. None if the header is repeated, because one copy may come from the
+    /// browser.
     fn user<'a>(&self, headers: &'a HeaderMap) -> Option<&'a str> {
         let value = only(headers.get_all(&self.settings.user_header).iter())?;
         std::str::from_utf8(value.as_bytes()).ok().filter(|login| !login.is_empty())

@@ -24,7 +24,8 @@ use zip::write::SimpleFileOptions;
 /// The most months whose payees are kept, of all offices.
 const MAX_KEPT_MONTHS: usize = 100;
 
-/// The payees of closed months, each of which takes a scan. A restore may close a month again, and then its period differs.
+/// A cache of the payees of closed months, because reading them takes a scan. The period is part of the key,
+/// because a month may be closed again after a restore.
 #[derive(Default)]
 pub struct KnownPayees(Mutex<VecDeque<(Owner, proto::v1::Period, Payees)>>);
 
@@ -37,9 +38,9 @@ pub enum Kind {
     Archive,
 }
 
-/// What somebody has asked for.
+/// A request for a file of a statement.
 pub struct Job {
-    /// Names that person to the nodes.
+    /// A client that acts on behalf of the requesting person.
     pub client: Client,
     pub month: Month,
     pub owner: Owner,

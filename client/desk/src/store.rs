@@ -81,7 +81,8 @@ impl Store {
         Ok(())
     }
 
-    /// Opens the file, and reads the open items. A commit that has failed may be in it nevertheless.
+    /// Opens the file, and reloads the open items, because a commit that has reported an error may still have
+    /// been written.
     fn open_file(&self) -> FileResult<ItemFile> {
         let file = ItemFile::open(&self.folder, self.office)?;
         let items = file.open_items()?.into_iter().map(|item| (item.id, Arc::new(item)));
@@ -89,7 +90,7 @@ impl Store {
         Ok(file)
     }
 
-    /// Works with the file in a thread that may block, while nobody else does.
+    /// Runs `work` on a blocking thread, with exclusive access to the file.
     async fn with_file<T: Send + 'static>(
         self: &Arc<Self>,
         work: impl FnOnce(&Store, &ItemFile) -> FileResult<T> + Send + 'static,
@@ -132,7 +133,8 @@ impl Store {
         self.with_file(move |_, file| file.get(id)).await?.ok_or_else(Error::not_found)
     }
 
-    /// Changes an item if it passes a test, with nobody in between. So of two requests that race, one finds nothing to do.
+    /// Atomically changes an item if `applies` is true for it. So of two requests that race, one finds
+    /// nothing to do.
     pub async fn update(
         self: &Arc<Self>,
         id: ItemId,
@@ -165,12 +167,12 @@ impl Store {
         self.with_file(move |_, file| file.search(&search, is_wanted)).await
     }
 
-    /// All items of a search that finds few.
+    /// All items of a search. Use it only for searches with few results.
     pub async fn search_all(self: &Arc<Self>, search: Search) -> Result<Vec<Item>> {
         self.find_all(search, |_| true).await
     }
 
-    /// All items of a search that pass a test, which few do.
+    /// All items of a search for which `is_wanted` is true. Use it only if few are.
     pub async fn find_all(
         self: &Arc<Self>,
         mut search: Search,

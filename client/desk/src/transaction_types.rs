@@ -1,4 +1,5 @@
-//! The verbs that the desk offers: who prepares each one, whether it needs a second person, and what it is about.
+//! The transaction types that the desk offers: who prepares each one, whether it needs a second person, and
+//! what it is about.
 
 use crate::basis::{Line, LineUse, Record};
 use crate::catalogue;
@@ -17,10 +18,10 @@ const AGAINST_ABUSE: &[Role] = &[Role::Counter, Role::Finance, Role::Approver];
 pub struct Rule {
     /// The maker needs one of these roles.
     pub roles: &'static [Role],
-    /// True if a second person must approve it (four eyes).
+    /// True if it needs two-person approval.
     pub needs_approval: bool,
     caller: Caller,
-    /// What it does, and to what. Only one open item may have each subject.
+    /// The action and its target, as a key. Only one open item may have each subject.
     pub subject: String,
     /// The month whose clearing it is about.
     pub month: Option<String>,
@@ -37,13 +38,13 @@ enum Caller {
     Province,
     /// The province of the maker, who may work for one of its areas.
     ProvinceOfMaker,
-    /// The same, or the nation.
+    /// The maker's province, or the national agency if the maker works there.
     Supervisor,
-    /// The maker's office, which must be the nation.
+    /// The maker's office, which must be the national agency.
     Nation,
 }
 
-/// The line that a clearing verb names.
+/// The line that a clearing transaction names.
 macro_rules! line_of {
     ($payload:ident) => {
         Line { month: $payload.month.clone(), payer: $payload.payer.clone(), payee: $payload.payee.clone() }
@@ -51,7 +52,7 @@ macro_rules! line_of {
 }
 
 impl Rule {
-    /// The rule for a call. None if the desk does not offer its verb.
+    /// The rule for a call. None if the desk does not offer its transaction type.
     pub fn of(call: &Call) -> Option<Rule> {
         let person = |id: &String| Record::Person(id.clone());
         let relation = |id: &String| Record::Relation(id.clone());
@@ -128,7 +129,7 @@ impl Rule {
         }
     }
 
-    /// True for a verb about one line of a month's clearing.
+    /// True for a transaction about one line of a month's clearing.
     pub fn is_about_line(&self) -> bool {
         matches!(self.rests_on[..], [Record::Line(..)])
     }
@@ -160,13 +161,14 @@ fn suspension(action: &str, party: Option<&pb::Party>) -> Rule {
     let record = match party.and_then(|party| party.who.clone()) {
         Some(Who::Institution(code)) => Record::Institution(code),
         Some(Who::Person(id)) => Record::Person(id),
-        // The check of the fields names what is missing.
+        // A placeholder: the validation of the fields reports the missing party.
         None => Record::Person(String::new()),
     };
     Rule { roles: AGAINST_ABUSE, caller: Caller::Supervisor, ..four_eyes(action, [record]) }
 }
 
-/// A verb of the shared form. Its forecast says whether the maker's office may send it.
+/// The rule for a transaction type of the generic form. Its dry run shows whether the maker's office may send
+/// it.
 fn general(call: &Call) -> Option<Rule> {
     let message = pb::Transaction { call: Some(call.clone()), ..Default::default() };
     let json = JsonCodec::of("Transaction").write_short(&message);

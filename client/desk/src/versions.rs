@@ -73,7 +73,7 @@ impl Setting {
             Some(Value::Array(versions)) => &versions[..],
             single => single.map(std::slice::from_ref).unwrap_or_default(),
         };
-        // A version with a field that this program does not know would lose it.
+        // Fail at a field that this program does not know, because replacing the version would drop it.
         [json!({})].iter().chain(set).map(|version| self.complete(version).ok_or_else(unreadable)).collect()
     }
 
@@ -85,10 +85,10 @@ impl Setting {
         Some(Replacement { before: earlier.last()?.clone(), later: later.to_vec(), after })
     }
 
-    /// The later versions that must be set again, so that none of them brings back a value that a replacement changes.
-    /// A version that has changed such a value itself keeps its own.
+    /// The later versions that must be set again, so that none of them reverts a value that the replacement
+    /// changes. A version that has changed that value itself keeps its own.
     pub(crate) fn carried_forward(&self, replacement: &Replacement) -> Vec<Value> {
-        // These have a single value, which each version has chosen.
+        // These settings have a single value, so a later version inherits nothing.
         if ["set_tariff", "set_area_open"].contains(&self.transaction_type.as_str()) {
             return Vec::new();
         }
@@ -125,7 +125,7 @@ impl Setting {
     }
 }
 
-/// True if the present versions have one that is neither among those that were seen, nor among one's own.
+/// True if `present` has a version that is in neither `seen` nor `own`, so somebody else has set it.
 pub(crate) fn has_others(present: &[Value], seen: &[Value], own: &[Value]) -> bool {
     let [seen, own] = [seen, own].map(by_date);
     by_date(present).into_iter().any(|(date, version)| {
@@ -148,7 +148,8 @@ fn with_keys(version: &Value, other: &Value) -> Value {
     version
 }
 
-/// A later version after its predecessor has changed from `old` to `new`. It follows in each value that it had inherited.
+/// A three-way merge: updates `later` after its predecessor has changed from `old` to `new`. Only the values
+/// that it had inherited change.
 fn merge(old: &Value, new: &Value, later: &Value) -> Value {
     let Some(fields) = later.as_object() else { return if later == old { new } else { later }.clone() };
     let names = fields.keys().chain(new.as_object().into_iter().flat_map(|fields| fields.keys()));

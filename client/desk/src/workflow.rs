@@ -25,7 +25,7 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 /// The time after which an action answers, even if the outcome is still unknown.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
-/// The deadline of each query for a basis or a forecast.
+/// The deadline of each query for a basis or a dry run.
 const QUERY_DEADLINE: Duration = Duration::from_secs(5);
 /// The time between two looks for items that are too old, or that nobody is sending.
 const UPKEEP_INTERVAL: Duration = Duration::from_secs(5);
@@ -56,7 +56,7 @@ pub struct Command {
     pub note: Option<String>,
 }
 
-/// What the last check before a step forward has found.
+/// The result of checking an item just before it is sent or goes to an approver.
 enum Review {
     Outdated(Outdated),
     Current { changed_steps: Vec<usize>, concern: Option<Concern> },
@@ -104,7 +104,8 @@ impl Workflow {
         gifts::concern(&self.client.within(QUERY_DEADLINE), &self.store, item, self.approve_gifts_above).await
     }
 
-    /// One transfer may pay several lines, so a reference that is used again is shown to both persons, and not refused.
+    /// Finds earlier items with the same bank references. One transfer may pay several lines, so a reuse is
+    /// shown to maker and approver, and not refused.
     async fn same_references(&self, item: &Item) -> Result<BTreeMap<String, String>> {
         let references: HashSet<&String> =
             item.steps.iter().filter_map(|step| item.reference_of(step)).collect();
@@ -121,7 +122,7 @@ impl Workflow {
         Ok(same)
     }
 
-    /// An unsent item with the figures of this moment. A step that would be left out has that as its forecast.
+    /// Repeats the dry runs of an unsent item. A step whose records have changed is shown as skipped.
     pub async fn dry_run_again(&self, mut item: Item, viewer: &Clerk) -> Result<Item> {
         if !matches!(item.state, State::Draft | State::Waiting) || item.is_too_old() {
             return Ok(item);
@@ -151,7 +152,8 @@ impl Workflow {
         Ok(item)
     }
 
-    /// Finishes an unsent item from before the start if the ledger has done it, as after a restore of the store. Returns true then.
+    /// Finishes an unsent item from before this process started, if the ledger has already applied it, as
+    /// after a restore of the store. Returns true in that case.
     async fn catch_up(&self, item: &Item) -> Result<bool> {
         if item.made_at >= self.started_at {
             return Ok(false);
@@ -192,9 +194,9 @@ impl Workflow {
         command: &Command,
         staff: &BTreeMap<String, Clerk>,
     ) -> Result<()> {
-        // The gifts of a person are added up, whatever their subjects are.
+        // Lock the persons too, because their gifts are added up across subjects.
         let subjects = &item.subjects | &item.persons();
-        // Whoever holds the lock may be waiting for the ledger, and a queue of repeated clicks should not add up.
+        // The lock's holder may be waiting for the ledger. The timeout keeps repeated clicks from piling up.
         let Ok(_guard) = timeout(2 * QUERY_DEADLINE, self.locks.lock(&subjects)).await else {
             return Err(client::Error::NoAnswer { cause: "an earlier check has not ended".into() }.into());
         };
@@ -202,7 +204,7 @@ impl Workflow {
         if item.state != from || self.catch_up(&item).await? {
             return Ok(());
         }
-        // A lost item must keep a clerk from doing the same for a person again.
+        // Mark lost items first, so that they keep the clerk from entering the same work again.
         if !item.persons().is_empty() {
             self.repetition.notice(self).await?;
         }
@@ -225,7 +227,7 @@ impl Workflow {
             }
         };
 
-        // The item is claimed before it is stored as released, so that the upkeep does not take it for a forgotten one.
+        // Claim the item before storing it as released, so that the background task does not send it, too.
         let claim = self.claim(item.id);
         let updated = self.store.update(item.id, move |item| item.state == from, change).await?;
         self.record(&updated, Some(&command.actor));
@@ -298,7 +300,7 @@ impl Workflow {
         Ok(())
     }
 
-    /// Withdraws a waiting item, or a draft whose sending may be on its way.
+    /// Withdraws a waiting item, or a draft whose send request may be in flight.
     async fn withdraw(&self, command: &Command) -> Result<()> {
         let is_unsent = |item: &Item| matches!(item.state, State::Draft | State::Waiting);
         let updated =
@@ -328,7 +330,7 @@ impl Workflow {
         is_free.then(|| Claim { workflow: self.clone(), item })
     }
 
-    /// Does for ever what no request asks for: resumes sending, outdates old items, and removes what need not be kept.
+    /// The background task. It resumes sending, outdates old items, and removes what need not be kept.
     pub async fn keep_up(self: Arc<Self>, keep_items: Duration) {
         let mut next_purge = Instant::now();
         let mut unchecked = self.store.open_items();

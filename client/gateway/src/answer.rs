@@ -52,7 +52,7 @@ struct Unread {
 }
 
 impl Unread {
-    /// Adds to `bytes` for as long as their length `fits`. Returns what is left then.
+    /// Appends to `bytes` while `fits` accepts their length. Returns the unread rest, if any.
     async fn read_into(
         mut self,
         bytes: &mut Vec<u8>,
@@ -138,7 +138,8 @@ impl Answer {
         self.is_decoded = true;
     }
 
-    /// Lets a `Location` at the platform lead to the gateway instead. `host` is the name that the hospital has called.
+    /// Rewrites a `Location` that points to the platform, so that it points to the gateway. `host` is the
+    /// name that the hospital has called.
     pub fn rewrite_location(&mut self, upstream: &str, host: Option<&str>) {
         let Some(location) = self.headers.get(header::LOCATION) else { return };
         if let Target::Gateway(path) =
@@ -156,7 +157,8 @@ impl Answer {
         matches!(self.status.as_u16(), 301 | 307 | 308)
     }
 
-    /// True if the gateway finds no outcome in it, although the hospital may find one, or be led to one.
+    /// True if the gateway cannot tell the outcome from this answer, although the hospital may read one from
+    /// it, or be redirected to one.
     pub fn may_hide_outcome(&self) -> bool {
         let is_error = self.status.is_client_error() || self.status.is_server_error();
         !(self.is_done() || self.is_refused() || self.is_moved() || is_error)

@@ -71,7 +71,7 @@ impl Archive {
         &self.text.name
     }
 
-    /// Refuses a text that is too large by the archive's own word, without unpacking it.
+    /// Refuses a text whose declared size is too large, without unpacking it.
     pub fn check_size(&self) -> Result<(), GatewayError> {
         if self.text.size > MAX_TEXT_BYTES { Err(too_large()) } else { Ok(()) }
     }

@@ -1,5 +1,5 @@
-//! The payments and refunds of an institution, as its own program knows them. A reversed payment is not among
-//! them, because the hospital does not know that it was done.
+//! The payments and refunds of an institution, as its cashier system sees them. Reversed payments are left
+//! out, because the hospital never learnt that they were made.
 
 use crate::clock;
 use crate::error::GatewayError;
@@ -22,7 +22,7 @@ const MAX_PERIOD_DAYS: usize = 31;
 pub struct BookRow {
     /// The row of the ledger.
     pub row: ReconcileRow,
-    /// The payment of a refund.
+    /// For a refund, the payment that it refunds.
     pub refunded: Option<Payment>,
     /// The part of the own account in fen. Amounts of refunds are above zero.
     pub own: i64,
@@ -88,7 +88,7 @@ pub fn payments(
     found.try_filter_map(|payment| future::ok(payment.filter(|payment| !payment.reversed)))
 }
 
-/// What the sums of a hospital make of cancellations. A request says so in `refd_setl_flag`.
+/// How a hospital's sums treat cancellations. A request states it in `refd_setl_flag`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Cancellations {
     /// 1, empty or absent: each cancellation is a row of its own, and reduces the sums.
@@ -114,7 +114,8 @@ pub fn is_settlement_cancelled(payment: &Payment) -> bool {
     has_confirmed_cancellation(payment) || is_returned(payment) && !is_unanswered
 }
 
-/// Returns the rows for the days between two fields of `data`, and for the ledger's own kinds that `data` names.
+/// Returns the rows for the period between the two fields `days` of `data`, filtered by its `insutype` and
+/// `clr_type`.
 pub async fn rows(
     ledger: &LedgerClient,
     data: &Fields,

@@ -1,4 +1,5 @@
-//! One budget for the memory of all files and large messages in progress, so that they cannot keep settlements out.
+//! A shared memory budget for all files and large messages in progress, so that they cannot starve
+//! settlements.
 
 use crate::error::GatewayError;
 use bytes::Bytes;
@@ -42,7 +43,8 @@ impl MemoryBudget {
 }
 
 impl Reservation {
-    /// Grows to this size. It never waits, because those who wait would keep what they have.
+    /// Grows to this size, or fails. It never waits, because waiters would hold their memory and could
+    /// deadlock.
     pub fn grow_to(&mut self, bytes: usize) -> Result<(), GatewayError> {
         let more = bytes.saturating_sub(self.bytes);
         let mut free = self.budget.0.lock();

@@ -21,8 +21,8 @@ use std::time::Duration;
 const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Gateway {
-    /// Checks settings and their files, and tries TLS with the platform. Returns warnings. A platform that is down is only
-    /// one of those, because the service runs this check before each reload.
+    /// Checks settings and their files, and tries TLS with the platform. Returns warnings. An unreachable
+    /// platform is only a warning, because the service runs this check before each reload.
     ///
     /// # Errors
     /// Those of [`Gateway::new`], and a failure of TLS.
@@ -59,11 +59,12 @@ impl Gateway {
         Ok(warnings)
     }
 
-    /// Checks that the ledger has the gateway's key, lets `client` act for the institutions, and leaves the accounts to
-    /// their platform. Returns warnings, which name what could not be checked.
+    /// Checks that the ledger has the gateway's key, that `client` may act for the institutions, and that
+    /// their provinces' accounts are externally held. Returns warnings, which name what could not be checked.
     ///
     /// # Errors
-    /// The ledger says otherwise. The exit code is that of an unreachable node if the ledger has not answered.
+    /// One of these checks fails. The exit code is that of an unreachable node if the ledger has not
+    /// answered.
     pub async fn check_ledger(client: &Client, settings: &Settings) -> Result<Vec<String>, CliError> {
         let client = client.within(QUERY_TIMEOUT);
         let unanswered = || CliError::new(Exit::Unreachable, tr!("the ledger has not answered"));

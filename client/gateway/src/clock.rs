@@ -1,4 +1,4 @@
-//! Times of the national interface, which are those of China.
+//! Dates and times of the national interface, which are in China Standard Time.
 
 use jiff::Timestamp;
 use jiff::civil::DateTime;
@@ -63,13 +63,13 @@ pub fn day_before(day: &str) -> Option<String> {
     Some(date(midnight(day)? - DAY))
 }
 
-/// So many days that follow a date.
+/// The `count` days after a date.
 pub fn days_after(day: &str, count: u32) -> Option<Vec<String>> {
     let start = midnight(day)?;
     Some((1..=count).map(|number| date(start + DAY * number)).collect())
 }
 
-/// So many days before today, today, and tomorrow, which the ledger may have begun.
+/// The `count` days before today, then today, and tomorrow, which the ledger may have begun.
 pub fn last_days(count: u32) -> Vec<String> {
     let first = now() - DAY * count;
     (0..=count + 1).map(|number| date(first + DAY * number)).collect()

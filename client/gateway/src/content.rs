@@ -64,7 +64,7 @@ impl Content {
         };
         let mut content = match decompressed {
             Ok(decoded) => Content { decoded, codings, ..Content::verbatim(body) },
-            // The header is wrong.
+            // The body is not compressed, although `Content-Encoding` says so.
             Err(_) if may_be_message(&body) || str::from_utf8(&body).is_ok() => Content::verbatim(body),
             Err(error) => return Err(error),
         };
@@ -79,7 +79,8 @@ impl Content {
         Ok(content)
     }
 
-    /// Encodes a changed body like this one. Codings that only a header can announce are dropped with that header.
+    /// Encodes a changed body like this one. A coding without magic bytes is dropped, together with its
+    /// header.
     pub fn replaced(&self, decoded: Bytes, headers: &mut HeaderMap) -> Content {
         let mut encoded = decoded.clone();
         if let Some(wide_text) = self.wide_text {

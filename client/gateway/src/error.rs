@@ -70,7 +70,7 @@ impl From<&Refused> for GatewayError {
 }
 
 impl From<Error> for GatewayError {
-    /// Only errors that would come again are refusals. The server's own text is not shown, because it
+    /// Only errors that a retry would repeat become refusals. The server's own text is not shown, because it
     /// may quote a field.
     fn from(error: Error) -> GatewayError {
         match error {
@@ -93,7 +93,8 @@ impl From<Error> for GatewayError {
     }
 }
 
-/// True if the node is older than a query. It refuses a gateway's certificate for such a query before it looks for the method.
+/// True if the node is too old to know a query. For a gateway's certificate, that may show as
+/// `MethodNotYours`, because the node checks permission first.
 pub fn is_unknown_query(error: &Error) -> bool {
     matches!(
         error,
@@ -102,7 +103,7 @@ pub fn is_unknown_query(error: &Error) -> bool {
     )
 }
 
-/// The receipt of a transaction that was done.
+/// The result of a successful transaction. Any other outcome becomes an error.
 pub fn into_success(result: Result<Outcome, Error>) -> Result<Success, GatewayError> {
     result?.done().map_err(|not_done| match not_done {
         NotDone::Refused(refused) => GatewayError::from(&refused),

@@ -231,7 +231,8 @@ impl Gateway {
 
         // Files are not decoded as text.
         let read = message::may_be_message(&body.decoded).then(|| Request::decode(&body.decoded));
-        // A broken message does not pass, because the platform might read a cancellation in it.
+        // A malformed national message is not forwarded, because the platform might read a cancellation in
+        // it.
         if !matches!(read, Some(Ok(_)))
             && let Platform::Front { upstream, .. } = &self.platform
             && !message::is_national(&body.decoded)
@@ -257,7 +258,7 @@ impl Gateway {
         answer
     }
 
-    /// Passes a request that is no message of the national interface, and its answer, unchanged.
+    /// Forwards a request that is not a message of the national interface, and returns its answer unchanged.
     async fn pass_foreign(
         &self,
         upstream: &Upstream,

@@ -1,7 +1,7 @@
-//! Ids of the ledger for the ids in messages.
+//! Derives the ledger's ids from the ids in messages.
 //!
-//! Each request id follows from the message, so a message that is sent again is never paid twice, and a
-//! reversal needs no memory of the payment.
+//! Each request id is derived from its message, so a message that is sent again is never paid twice, and a
+//! reversal needs no stored state.
 
 use crate::clock;
 use client::RequestId;
@@ -52,9 +52,11 @@ pub fn province(institution: &str) -> Option<&str> {
     institution.get(1..3).filter(|code| code.bytes().all(|byte| byte.is_ascii_digit()))
 }
 
-/// The times that the request id of a message may have. The first one is for sending it now. A reversal needs all.
+/// The timestamps that a message's request id may have. The first is for sending it now. A reversal must try
+/// all of them.
 ///
-/// The time is the message's own if the ledger accepts that. Otherwise, it is the beginning of the gateway's time slot.
+/// The time is the message's own if the ledger accepts that. Otherwise, it is the beginning of the gateway's
+/// time slot.
 pub fn timestamps(msgid: &str, now: SystemTime) -> Vec<SystemTime> {
     let own = timestamp(msgid);
     let is_accepted =

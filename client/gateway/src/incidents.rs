@@ -11,9 +11,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 /// A kind of incident.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Incident {
-    /// A share stays cash, though the patient may have relatives who help.
+    /// The patient pays a share in cash, although relatives might have covered it.
     AidLost,
-    /// The aid of a settlement is not where the platform's answer puts it.
+    /// The aid that the ledger pays for a settlement may differ from what the hospital is told.
     AidAstray,
     /// A message about money went to the platform without the ledger.
     Unexamined,
@@ -27,7 +27,8 @@ pub(crate) enum Incident {
     CancellationWaits,
     /// A message was refused for another reason, and did not reach the platform.
     Refused,
-    /// A share stays cash, because a node without a leader knows of no donor.
+    /// The patient pays a share in cash, because a node without a leader, whose data may be stale, knows of
+    /// no donor.
     StaleDonorCheck,
     /// A claim was refused, because its aid is not known or cannot be subtracted.
     ClaimWaits,
@@ -56,7 +57,7 @@ tokio::task_local! {
 }
 
 impl Incidents {
-    /// Those of the gateway for which this task works.
+    /// The incidents of the gateway for which the current task works.
     pub fn current() -> Incidents {
         INCIDENTS.try_with(Incidents::clone).unwrap_or_default()
     }
@@ -88,7 +89,8 @@ pub(crate) fn report(kind: Incident, request: &Request, message: &'static str, c
     tracing::warn!(incident = NAMES[kind as usize], %infno, %institution, %msgid, cause, "{message}");
 }
 
-/// Reports a request that is no message of the national interface, if it may be about money all the same. Returns true then.
+/// Reports a request that is not a message of the national interface, but may be about money. Returns true if
+/// it was reported.
 pub(crate) fn report_foreign(query: Option<&str>, body: &[u8], peer: Option<IpAddr>) -> bool {
     let has = |name| mentions(body, name) || query.is_some_and(|query| mentions(query.as_bytes(), name));
     if has("fsUploadIn") {
@@ -105,7 +107,8 @@ pub(crate) fn report_foreign(query: Option<&str>, body: &[u8], peer: Option<IpAd
     true
 }
 
-/// Reports such a request that only the platform's answer has shown to be a transaction.
+/// Reports a request that the gateway could not read, and that the platform's answer shows to be a
+/// transaction.
 pub(crate) fn report_unread_transaction(peer: Option<IpAddr>) {
     report_by_peer(
         Incident::Unexamined,

@@ -1,4 +1,5 @@
-//! Calls the ledger for an institution: pays, forecasts, refunds and reverses, with request ids that follow from the messages.
+//! Calls the ledger for an institution: payments, dry runs, refunds and reversals, with request ids derived
+//! from the messages.
 
 use crate::error::{GatewayError, into_success, is_unknown_query};
 use crate::ids::{self, MessageHash};
@@ -71,7 +72,7 @@ pub struct BillRecord {
     pub payments: Vec<Payment>,
     /// True if it has revisions, as a void bill has.
     pub is_revised: bool,
-    /// True if a till may have aid on it that a restore has lost.
+    /// True if a restore may have lost a payment of it that a till still shows as aid.
     pub may_be_lost: bool,
 }
 
@@ -81,11 +82,11 @@ pub struct BillRecord {
 pub struct LedgerClient {
     client: Client,
     institution: String,
-    /// The codes that it has succeeded, once the ledger was asked for them.
+    /// The institution's former codes, cached after the first query.
     former_codes: Arc<OnceCell<Vec<String>>>,
     /// The `psn_no` of the patient. Empty if messages say nothing of it.
     patient: String,
-    /// The timeout of queries and forecasts. None for that of the client.
+    /// The timeout of queries and dry runs. None for that of the client.
     read_timeout: Option<Duration>,
     /// True if the time in a message's id must be right.
     is_strict: bool,
@@ -115,7 +116,7 @@ impl LedgerClient {
         }
     }
 
-    /// The institution's code, and then those that it has succeeded.
+    /// The institution's code, followed by its former codes.
     pub async fn codes(&self) -> Result<Vec<String>, GatewayError> {
         let ask = || async {
             match self.reader().institution(&self.institution).await {
@@ -128,7 +129,8 @@ impl LedgerClient {
         Ok(std::iter::once(&self.institution).chain(former).cloned().collect())
     }
 
-    /// Sets the timeout of queries and forecasts. Transactions keep the timeout of the client, because their outcome matters.
+    /// Sets the timeout of queries and dry runs. Transactions keep the timeout of the client, because their
+    /// outcome matters.
     pub fn with_read_timeout(self, read_timeout: Duration) -> LedgerClient {
         LedgerClient { read_timeout: Some(read_timeout), ..self }
     }
@@ -142,8 +144,8 @@ impl LedgerClient {
         self.read_timeout.map_or_else(|| self.client.clone(), |read_timeout| self.client.within(read_timeout))
     }
 
-    /// Makes the patient a part of each request id, to tell apart messages with the same `msgid`. Programs that count from 1 in each
-    /// window, or end in a constant number, use an id more than once in a second.
+    /// Makes the patient a part of each request id, to tell apart messages with the same `msgid`. Programs
+    /// that count from 1 at each cashier's window, or use a constant suffix, reuse a `msgid` within a second.
     pub fn for_patient(self, patient: Option<String>) -> LedgerClient {
         LedgerClient { patient: patient.unwrap_or_default(), ..self }
     }
@@ -251,7 +253,8 @@ impl LedgerClient {
             .ok_or(refusal)
     }
 
-    /// Returns the parts that a payment would have now. A forecast changes nothing, so its outcome is never unknown.
+    /// Returns the parts that a payment would have now. A dry run changes nothing, so its outcome is never
+    /// unknown.
     pub async fn forecast(&self, request: RequestId, share: &Share) -> Result<Parts, GatewayError> {
         let call = self.call(request, share);
         let call = self.read_timeout.map_or(call.clone(), |read_timeout| call.within(read_timeout));
@@ -306,7 +309,8 @@ impl LedgerClient {
         }
     }
 
-    /// A person's recent payment of a bill that stands under a code that is not this institution's, if the gateway may read it.
+    /// A person's recent outstanding payment of a bill under another institution's code, if the gateway may
+    /// read it.
     pub async fn foreign_payment(&self, person: &str, bill: &str) -> Option<Payment> {
         let payments = self.payments_of_bill(person, bill).await.ok()?;
         payments
@@ -334,7 +338,8 @@ impl LedgerClient {
 
     /// All that the ledger knows of a bill, at one moment.
     ///
-    /// A lost bill may have come back in a file that has dropped the leading zeros of its number. That payment is the bill's.
+    /// A lost bill may have been re-entered from a file that has dropped the leading zeros of its number.
+    /// Such a payment counts for this bill.
     pub async fn bill(&self, bill: &str) -> Result<BillRecord, GatewayError> {
         let mut record = self.bill_as_named(bill).await?;
         let short = bill.trim_start_matches('0');
@@ -381,7 +386,8 @@ impl LedgerClient {
         }
     }
 
-    /// True if the ledger has seen the reversal of a message that it lacks. It remembers that for as long as a request id.
+    /// True if a message was reversed before it reached the ledger. The ledger remembers that for as long as
+    /// a request id.
     pub async fn is_reversed_in_advance(&self, infnos: &[&str], msgid: &str) -> Result<bool, GatewayError> {
         for request in infnos.iter().flat_map(|infno| self.request_ids(infno, msgid)) {
             let probe = self.reader().reverse(RequestId::fresh()).with_request_id(request);
@@ -439,7 +445,7 @@ impl LedgerClient {
         futures::future::try_join_all(reports).await.map(drop)
     }
 
-    /// The name under which the ledger keeps that a message was reversed, as a void bill.
+    /// The name of the void bill by which the ledger records that a message was reversed.
     fn reversal_name(&self, msgid: &str) -> String {
         format!("reversed/{}", hex::encode(self.hash("reversed", msgid)))
     }
@@ -451,7 +457,8 @@ impl LedgerClient {
         if self.bill(&name).await?.may_be_lost { self.void_bill(name).await } else { Ok(()) }
     }
 
-    /// True if a gateway has [kept](Self::keep_reversal) the reversal of a message. That may have had no `psn_no`.
+    /// True if a gateway has [kept](Self::keep_reversal) the reversal of a message, with or without its
+    /// `psn_no`.
     pub async fn has_kept_reversal(&self, msgid: &str) -> Result<bool, GatewayError> {
         let names = [self.reversal_name(msgid), self.clone().for_patient(None).reversal_name(msgid)];
         Ok(self.bill(&names[0]).await?.is_revised || self.bill(&names[1]).await?.is_revised)
@@ -524,7 +531,8 @@ impl LedgerClient {
         match &paid[..] {
             [] => Ok(()),
             [payment] if payment.institution == self.institution => self.reverse_payment(payment).await,
-            // Only the code that was paid can reverse a payment. If the gateway does not speak for it, its successor refunds.
+            // Only the code that was paid can reverse a payment. If the gateway may not act for that former
+            // code, it refunds under the current one.
             [payment] => match self.under_code(&payment.institution).reverse_payment(payment).await {
                 Err(error) if error.is(Reason::CallerNotYours) => self.refund_rest(payment).await,
                 result => result,
@@ -533,7 +541,7 @@ impl LedgerClient {
         }
     }
 
-    /// Fails if a recovery makes a settlement stand, as it does below rule level 9.
+    /// Fails if a recovery prevents the cancellation of a settlement, as it does below rule level 9.
     async fn ensure_not_recovered(&self, payment: &Payment) -> Result<(), GatewayError> {
         if fen(&payment.refunded) == 0 {
             return Ok(());

@@ -44,7 +44,7 @@ impl LostDays {
         clock::date(self.restored_at)
     }
 
-    /// True if one of some days of a platform is among them.
+    /// True if any of `days`, which are dates by the platform's clock, is a lost day.
     pub fn overlaps(&self, days: &[String]) -> bool {
         let lost = clock::date(at_platform(self.lost_after))..=self.last();
         days.iter().any(|day| lost.contains(day))
@@ -57,7 +57,7 @@ pub fn times(restore: &Restore) -> [SystemTime; 2] {
         .map(|time| time.and_then(|time| time.try_into().ok()).unwrap_or(UNIX_EPOCH))
 }
 
-/// The earliest time that a platform's clock may show at a time of the ledger.
+/// The earliest time that a platform's clock may show when the ledger's clock shows `time`.
 pub fn at_platform(time: SystemTime) -> SystemTime {
     time.max(UNIX_EPOCH + CLOCK_MARGIN) - CLOCK_MARGIN
 }

@@ -39,7 +39,8 @@ impl Members {
         Ok(Members { listed: settings.members()?, pass_unlisted, is_sandbox })
     }
 
-    /// True if a request may pass that names no institution, because it is no message of the national interface.
+    /// True if a request may be forwarded that is not a message of the national interface, and so names no
+    /// institution.
     pub fn admits_foreign(&self, headers: &HeaderMap, body: &[u8], now: SystemTime) -> bool {
         let may_be_sender = |member: &Member| {
             member.signing.as_ref().is_none_or(|Signing { family, key }| {

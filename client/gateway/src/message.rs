@@ -25,7 +25,8 @@ pub enum Charset {
 }
 
 impl Charset {
-    /// The encoding of a text. Programs that shorten a field by bytes leave the beginning of a character in it.
+    /// Detects the encoding of a text. It tolerates partial characters, which programs leave when they
+    /// truncate a field by bytes.
     pub fn of(bytes: &[u8]) -> Charset {
         if str::from_utf8(bytes).is_ok() {
             return Charset::Utf8;
@@ -72,7 +73,7 @@ pub struct Quirks {
     pub infcode_as_text: bool,
     /// The encoding of the gateway's own answers.
     pub charset: Charset,
-    /// True if the mutual aid stands beside `acct_pay`, and is no part of it.
+    /// True if the mutual aid is reported separately from `acct_pay`, not as a part of it.
     pub aid_beside_account: bool,
     /// True if `stmt_rslt` is one digit.
     pub stmt_rslt_as_digit: bool,
@@ -90,7 +91,7 @@ impl Quirks {
 /// The transactions that move money.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MoneyTransaction {
-    /// A forecast of a settlement (预结算).
+    /// A dry run of a settlement (预结算).
     DryRun,
     /// A settlement (结算).
     Settle,
@@ -126,7 +127,7 @@ pub fn may_be_message(body: &[u8]) -> bool {
     body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body).trim_ascii_start().starts_with(b"{")
 }
 
-/// True if a body of any form has the name of a field, and not only its letters within a longer text.
+/// True if a body of any format contains `name` as a whole word, ignoring case.
 pub fn mentions(body: &[u8], name: &str) -> bool {
     body.split(|byte| !byte.is_ascii_alphabetic()).any(|word| word.eq_ignore_ascii_case(name.as_bytes()))
 }

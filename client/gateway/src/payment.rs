@@ -59,7 +59,8 @@ pub fn is_recovered(payment: &Payment) -> bool {
     payment.refunds.iter().any(|refund| refund.file.is_some() && !refund.undone)
 }
 
-/// True if the institution has given back all that it could. A payment that only recoveries have emptied still stands at the till.
+/// True if the institution has refunded all that it could. A payment that only recoveries have emptied does
+/// not count, because the till still has it.
 pub fn is_returned(payment: &Payment) -> bool {
     let is_own_refund = |refund: &RefundRecord| {
         refund.file.is_none() && !refund.undone && refund.undoes.is_empty() && fen(&refund.amount) > 0

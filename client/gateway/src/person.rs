@@ -11,8 +11,8 @@ use uuid::Uuid;
 /// The capacity of the cache of `psn_no`. A full cache is cleared.
 const MAX_KNOWN_PERSONS: usize = 2_000_000;
 
-/// The time for which the platform's word about a `psn_no` holds. A wrong number may be corrected there, and its id then
-/// goes to the true owner of the number.
+/// How long a cached `psn_no` is trusted. The platform may correct a wrong identity number, whose id then
+/// passes to its true owner.
 const KNOWN_FOR: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// A patient, as the platform has named them.
@@ -20,7 +20,8 @@ const KNOWN_FOR: Duration = Duration::from_secs(24 * 60 * 60);
 pub struct Patient {
     /// The ids under which the ledger may know the patient, the likeliest first. There is at least one.
     pub ids: Vec<Uuid>,
-    /// True if the only known number is odd. If the ledger does not know it, the number may have been spoilt.
+    /// True if the only known identity number is irregular. If the ledger does not know it, the number may be
+    /// corrupted.
     pub is_odd: bool,
 }
 
@@ -44,8 +45,8 @@ impl Persons {
         Persons { key, known: RwLock::default() }
     }
 
-    /// The patient of an answer: by its identity document, or as a recent answer has named this `psn_no`. Remembers
-    /// the patient. A masked or odd number never displaces a good one.
+    /// The patient of an answer, from its identity document or else from the cache of `psn_no`. Updates the
+    /// cache. A masked or irregular number never replaces a valid one.
     pub fn identify(&self, fields: &Fields, psn_no: Option<String>) -> Option<Patient> {
         let named = self.named_in(fields);
         let Some(psn_no) = psn_no else { return named };
@@ -57,7 +58,7 @@ impl Persons {
                 Some(earlier)
             }
             (Some(named), _) => {
-                // Only the platform says whose `psn_no` it is. That of a request may be anybody's.
+                // Cache only a `psn_no` from the platform's answer. One from a request may be anybody's.
                 if fields.text("psn_no").is_some() {
                     self.remember(psn_no, named.clone());
                 }
@@ -71,7 +72,8 @@ impl Persons {
         let kind = fields.text("psn_cert_type")?;
         let number = fields.text("certno")?;
         let document = IdentityDocument::parse(&kind, &number, OddNumbers::Admit).ok()?;
-        // An agency's own program may have enrolled the person as the platform writes it, such as with the type 1.
+        // An agency's own program may have enrolled the person with the document exactly as the platform
+        // writes it, such as with the type 1.
         let mut ids = vec![self.key.id(&document), self.key.unchecked_id(&kind, &number)];
         ids.dedup();
         Some(Patient { ids, is_odd: document.oddity().is_some() })

@@ -1,8 +1,9 @@
-//! Enters the payments and cancellations again that a restored ledger has lost, from the rows of the tills.
+//! Re-enters the payments and cancellations that a restored ledger has lost, from the rows of the tills.
 //!
-//! Each gets the names that a gateway would give it, so that later messages find it. Whatever the ledger has a record of
-//! is left alone, so a second run changes nothing, even after the tills have gone on. A bill that is in [`Doubt`] is only listed.
-//! The ledger is told of each listed bill whose aid it lacks, so that gateways go on holding its cancellation.
+//! Each gets the ids that a gateway would give it, so that later messages find it. Whatever the ledger has a
+//! record of is left alone, so a second run changes nothing, even after the tills have made further
+//! transactions. A bill that is in [`Doubt`] is only listed. The ledger is told of each listed bill whose aid
+//! it lacks, so that gateways keep refusing its cancellation.
 
 mod doubt;
 
@@ -68,13 +69,14 @@ pub struct Difference {
     pub doubt: Option<Doubt>,
     /// The institution and the `setl_id` under which the ledger has paid, if they are not those of the rows.
     pub paid_as: Option<(String, String)>,
-    /// What keeps a gateway from cancelling the bill in cash. None if nothing needs to, or after a dry run.
+    /// Where the bill is marked so that gateways do not cancel it in cash. None if it needs no mark, or after
+    /// a dry run.
     pub hold: Option<Hold>,
     /// True if the ledger lacks the bill, and gateways let its cancellation pass.
     pub is_unguarded: bool,
 }
 
-/// The place that says that a bill's cancellation must wait.
+/// Where it is recorded that gateways must refuse a bill's cancellation for now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Hold {
     /// The ledger has marked the bill as lost.
@@ -88,7 +90,7 @@ pub enum Hold {
 pub struct Report {
     /// The number of rows that have changed the ledger.
     pub entered: u64,
-    /// The bills that are left for people.
+    /// The bills that need manual review.
     pub differences: Vec<Difference>,
 }
 
@@ -203,7 +205,7 @@ fn is_wrong_clock(error: &GatewayError) -> bool {
     error.is(Reason::RequestTooEarly) || error.is(Reason::RequestExpired)
 }
 
-/// What the relatives have paid at first, in fen.
+/// The aid that the relatives paid originally, before any refund, in fen.
 fn first_aid(payment: &Payment) -> i64 {
     payment.legs.iter().map(|leg| fen(&leg.amount)).sum()
 }
@@ -228,10 +230,11 @@ fn aid_at_till(rows: &[&TillRow], payment: Option<&Payment>) -> i64 {
     settled - cancellations.values().sum::<i64>()
 }
 
-/// No row has the time of its reversal. Those that free quota come first, and those that need quota come last.
+/// Orders the rows for entry. The time of a reversal is unknown, so reversed settlements, which free quota,
+/// come first, and reversed cancellations, which need quota, come last.
 ///
-/// But a reversed cancellation comes right before the one that has replaced it. Otherwise the old refund would stay, and
-/// the hospital's sums would not find the new cancellation on its day.
+/// But a reversed cancellation comes right before the one that has replaced it. Otherwise the old refund
+/// would stay, and the hospital's sums would not find the new cancellation on its day.
 fn in_order_of_entry(rows: &[TillRow]) -> Vec<&TillRow> {
     let mut ordered: Vec<&TillRow> = rows.iter().filter(|row| row.is_void && row.cancels.is_none()).collect();
     let mut reversed: Vec<&TillRow> =
@@ -357,11 +360,12 @@ async fn conclude(
     let hold =
         if payment.is_none() && !is_dry_run { record_unpaid(&ledger, rows, doubt).await } else { Ok(None) };
     let hold = match hold {
-        // The restore has lost its registration, too.
+        // The restore has lost the institution's registration, too.
         Err(error) if error.is(Reason::InstitutionUnknown) => Some(Hold::InSettings),
         hold => hold?,
     };
-    // A cancelled bill moves no money. But the sums of its days would keep its aid, and a reversal would bring it back unpaid.
+    // List a missing bill even if it was cancelled. It moves no money, but the sums of its days would keep
+    // its aid, and reversing the cancellation would bring it back unpaid.
     let is_missing = payment.is_none() && has_valid_settlement(rows);
     let is_unguarded = is_missing && !ledger.bill(&ids::bill(row.bill().1)).await?.may_be_lost;
     Ok((differs || doubt.is_some() || is_missing).then(|| Difference {

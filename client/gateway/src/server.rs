@@ -85,7 +85,8 @@ impl Gateway {
         monitoring: Option<TcpListener>,
         stop: BoxFuture<'_, ()>,
     ) {
-        // The first patient must not be taken for one without donors because of another key.
+        // Check the person key before serving. With a wrong key, the first patients would seem to have no
+        // donors.
         self.refresh_checks().await;
         let watching = tokio::spawn(self.clone().watch_ledger());
         let server = Arc::new(Server::new(self, monitoring.is_some()));
@@ -219,7 +220,7 @@ impl Server {
             if let Some(page) = self.page(&head.uri, metrics).await {
                 return page;
             }
-            // Load balancers ask for the first page.
+            // Load balancers probe `/`.
             if self.gateway.settings.upstream.is_none()
                 || (head.uri.path() == "/" && head.uri.query().is_none())
             {
@@ -276,7 +277,8 @@ impl Server {
             if announced.max(bytes.len()) > max_bytes {
                 return Err(Refusal::TooLarge);
             }
-            // Only what has arrived counts, so that a slow line does not keep the files of others out.
+            // Reserve memory only for bytes that have arrived, so that a slow upload does not block the files
+            // of others.
             if bytes.len() > LARGE_MESSAGE_BYTES {
                 permits.memory.grow_to(bytes.len() * MESSAGE_COPIES).map_err(|_| Refusal::Busy)?;
             }

@@ -36,7 +36,8 @@ pub struct Settings {
     pub plain: bool,
     /// True if messages of institutions without a section go to the platform, without aid.
     pub pass_unlisted: bool,
-    /// The `setl_id` of each settlement whose aid the ledger lacks without knowing it. Their cancellations are refused.
+    /// The `setl_id` of each settlement whose aid the ledger has lost and not marked as lost. Their
+    /// cancellations are refused.
     pub hold_cancellations: Vec<String>,
     /// Further words with which the platform refuses to cancel a settlement that is cancelled already.
     pub already_cancelled: Vec<String>,
@@ -223,7 +224,7 @@ impl Settings {
         ]
     }
 
-    /// The name of a change that a running gateway cannot make.
+    /// The name of the first changed setting that takes effect only after a restart.
     pub(crate) fn needs_restart(&self, new: &Settings) -> Option<&'static str> {
         let mut changes = vec![
             ("listen", self.listen != new.listen),

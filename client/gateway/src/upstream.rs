@@ -102,7 +102,8 @@ impl Upstream {
         Upstream { client, connector, base: base.trim_end_matches('/').to_owned(), budget, monitor }
     }
 
-    /// Asks for the platform's first page, and returns the status. It has no page for checks, so an error page will do.
+    /// Requests `/` from the platform, and returns the status. The platform has no health endpoint, so an
+    /// error page will do.
     async fn first_page(&self) -> Result<StatusCode, Box<dyn Error + Send + Sync>> {
         let request = Request::get(format!("{}/", self.base)).body(Full::default())?;
         Ok(self.client.request(request).await?.status())

@@ -18,22 +18,24 @@ const MAX_TYPE_LENGTH: usize = 6;
 const MADE_UP_PREFIX: &str = "TEST-";
 /// The signs that programs show in place of hidden digits.
 const MASKS: [char; 7] = ['*', '#', '?', '×', '•', '●', '○'];
-/// The signs that are left of a table's syntax, or of a wrong encoding.
+/// Characters that indicate leftover table syntax or a wrong encoding.
 const STRAY_SIGNS: [char; 6] = [',', ';', '\'', '"', '`', '\u{fffd}'];
 
 /// The length of the number of an identity card (GB 11643).
 const CARD_LENGTH: usize = 18;
 /// The length of the numbers before 1999, which have neither a century nor a check digit.
 const OLD_CARD_LENGTH: usize = 15;
-/// The years of birth. They do not depend on the clock, so that a number has the same verdict for ever.
+/// The valid years of birth. The range is fixed, so that a number's validity never depends on the current
+/// date.
 const BIRTH_YEARS: RangeInclusive<i32> = 1880..=2099;
 
-/// What becomes of an odd number: one that is legible, but cannot be that of its document. Registers have a few.
+/// How to treat an *odd* number: one that is legible, but invalid for its document type. Registers have a
+/// few.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OddNumbers {
-    /// It gets no id. This is for whoever enrols persons.
+    /// Reject the number. Used when enrolling persons.
     Refuse,
-    /// It gets an id. This is for known exceptions, and for looking somebody up.
+    /// Accept the number. Used for known exceptions, and for lookups.
     Admit,
 }
 
@@ -119,7 +121,7 @@ impl IdentityDocument {
         &self.number
     }
 
-    /// The fault with which an odd number was admitted.
+    /// What is wrong with the number, if it was accepted as an odd one.
     pub fn oddity(&self) -> Option<DocumentFault> {
         self.oddity
     }
@@ -136,7 +138,7 @@ impl fmt::Debug for IdentityDocument {
     }
 }
 
-/// The ASCII character for one in full width, as Chinese keyboards type it.
+/// Converts a full-width character, as Chinese keyboards type it, to ASCII.
 pub fn half_width(letter: char) -> char {
     match letter {
         '！'..='～' => char::from_u32(u32::from(letter) - 0xfee0).unwrap_or(letter),
@@ -157,7 +159,7 @@ fn parse_type(text: &str) -> Result<String, DocumentFault> {
     if IDENTITY_CARD_NAMES.contains(&text.as_str()) {
         Ok(IDENTITY_CARD.to_owned())
     } else if is_digits(&text) && text.len() == 1 {
-        // Spreadsheets and JSON make 1 of 01.
+        // Spreadsheets and JSON turn 01 into 1.
         Ok(format!("0{text}"))
     } else if text.len() <= MAX_TYPE_LENGTH && text.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
         Ok(text)
@@ -166,7 +168,7 @@ fn parse_type(text: &str) -> Result<String, DocumentFault> {
     }
 }
 
-/// Refuses a number that many persons may share, or that is not what somebody has written.
+/// Refuses a number that is missing, masked or corrupted, because it would not identify one person.
 fn check_legible(kind: &str, number: &str) -> Result<(), DocumentFault> {
     let is_made_up = number.starts_with(MADE_UP_PREFIX);
     let is_crossed_out = kind == IDENTITY_CARD && !is_made_up && number.contains("XXX");

@@ -29,13 +29,14 @@ impl PersonKey {
         self.hash(document.kind(), document.number())
     }
 
-    /// The id for a type and a number that nobody has checked, such as made-up ones. The number counts without white
-    /// space, in ASCII and in capitals. Input goes through [`IdentityDocument::parse`] and [`PersonKey::id`] instead.
+    /// The id for an unvalidated type and number, such as made-up ones. The number is first stripped of white
+    /// space, and converted to ASCII upper case. For real input, use [`IdentityDocument::parse`] and
+    /// [`PersonKey::id`].
     pub fn person(&self, kind: &str, number: &str) -> String {
         self.unchecked_id(kind, number).to_string()
     }
 
-    /// The same as a UUID.
+    /// Like `person`, but returns a UUID.
     pub fn unchecked_id(&self, kind: &str, number: &str) -> Uuid {
         let number: String =
             number.chars().filter(|letter| !letter.is_whitespace()).map(half_width).collect();

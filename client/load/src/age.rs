@@ -13,7 +13,8 @@ use std::time::{Duration, SystemTime};
 
 /// The length of the digest of a file, in hexadecimal digits.
 const DIGEST_DIGITS: usize = 32;
-/// The time within which the parts of one export are written, if only their files tell it. They may be loaded in any order.
+/// How far apart the file times of one export's parts may be, without `exported_at`. Parts may be loaded in
+/// any order.
 const PARTS_SPREAD: Duration = Duration::from_hours(1);
 
 /// A file, as an export of one of the tables whose times the ledger keeps.
@@ -24,8 +25,8 @@ pub(crate) struct Export<'a> {
 }
 
 impl Export<'_> {
-    /// Fails if the file is older than the agency's last export, or is a daily export of persons that was loaded before. A
-    /// file that `only_adds` persons may be as old as conflicts.
+    /// Fails if the file is older than the agency's last export, or is a daily export of persons that was
+    /// loaded before. A file that `only_adds` persons may be late, like a file of conflicts.
     pub async fn check_age(&self, only_adds: bool) -> Result<(), CliError> {
         if !self.is_tracked() {
             return Ok(());
@@ -45,7 +46,8 @@ impl Export<'_> {
                         "export the table again, and load the parts of an export in the order of their times"
                     )))
             }
-            // A part of an export may stay the same for days, while bindings enrol some of its persons.
+            // A file that only adds may repeat: it can stay the same for days, while bindings enrol its
+            // persons.
             Some(Reason::ExportReplaced) if !only_adds => {
                 let message =
                     tr!("a file with the same contents as {} was loaded before; nothing was sent", path);
@@ -98,20 +100,22 @@ impl Export<'_> {
         })
     }
 
-    /// True for rejected rows and conflicts. They come from an earlier export, and say nothing of all its other rows.
+    /// True for a *remainder*: a file of rejected rows or of conflicts. It holds only some rows of an earlier
+    /// export.
     fn is_remainder(&self) -> bool {
         self.file.header().first_of(&["reject_reason", "accept"]).is_some()
     }
 
-    /// True for a remainder that may follow a later export: conflicts, which another office passes on, and the rows of a first
-    /// load, which only add. Corrected rows of a daily export would undo what the later one has said.
+    /// True for a remainder that may be loaded after a newer export: conflicts, which another office passes
+    /// on, and rejected rows of a first load, which only add. Corrected rows of a daily export would undo the
+    /// newer export.
     fn may_be_late(&self) -> bool {
         let is_daily = matches!(self.table, ExportTable::Persons | ExportTable::Institutions);
         self.file.header().has("accept") || self.is_remainder() && !is_daily
     }
 
-    /// True if an export that is later than any part of this one was loaded. The ledger itself allows for a remainder, so it is
-    /// asked about a time that is earlier by the difference.
+    /// True if an export newer than all parts of this one has been loaded. The ledger tolerates reports that
+    /// are up to `MAX_EXPORT_AGE_MS` late, for remainders, so the query subtracts that tolerance.
     async fn is_overtaken(&self) -> Result<bool, CliError> {
         let spread = if self.file.header().has("exported_at") { Duration::ZERO } else { PARTS_SPREAD };
         let earlier = self.file.exported_at() + spread - Duration::from_millis(MAX_EXPORT_AGE_MS);
@@ -126,7 +130,8 @@ impl Export<'_> {
     }
 
     fn own_report(&self) -> Result<Call, CliError> {
-        // Other tables return to earlier contents, as when a suspension ends. And all quiet days have the same empty file.
+        // Only non-empty files of persons get a digest. Other tables can return to earlier contents, as when
+        // a suspension ends.
         let has_digest = self.table == ExportTable::Persons
             && self.agency.has_level(level::EXPORT_DIGESTS)
             && self.file.count() > 0;

@@ -16,19 +16,17 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use uuid::Uuid;
 
-/// The most queries of one batch that are in flight.
 const MAX_CONCURRENT_QUERIES: usize = 32;
 /// The most rows for which each person is looked up. A larger load first builds a filter of the known persons.
 const MAX_ROWS_WITHOUT_FILTER: u64 = 10_000;
 /// The size of that filter: 32 MiB. With ten million persons, one other person in 190 is a false positive.
 const FILTER_BITS: u64 = 1 << 28;
-/// The number of attempts that fit into the deadline of a call.
 const ATTEMPTS_PER_DEADLINE: u32 = 4;
 
-/// The most persons in one query for those who are enrolled.
+/// The most persons in one `find_enrolled` query.
 pub(crate) const MAX_PERSONS_PER_SEARCH: usize = 1_000;
 
-/// What any agency may know about a person.
+/// A person's enrolment, as any agency may see it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Presence {
     NotEnrolled,
@@ -93,21 +91,22 @@ pub struct Agency {
     pub(crate) scope: Scope,
     pub(crate) cluster: String,
     rule_level: u32,
-    /// True if the province keeps its accounts in its own book.
+    /// True if the province's accounts are externally held.
     pub(crate) is_externally_held: bool,
-    /// True if it has chosen to let the ledger keep them for good, which then needs all its persons.
+    /// True if the province has chosen to keep its accounts in the ledger for good. The ledger then needs all
+    /// its persons.
     is_in_ledger: bool,
     /// True if an opening balance may follow other credits.
     pub(crate) allow_credited: bool,
     /// The most that a file may stop, if the user has confirmed a number.
     pub(crate) max_ended: Option<u64>,
-    /// True if a load of persons has found that daily exports keep them current.
+    /// True if the agency already sends daily exports of persons. Only set for a load of persons.
     pub(crate) has_exports: bool,
     pub(crate) clock: ClusterClock,
     deadline: Duration,
     /// The highest log index of any answer.
     last_index: Cell<u64>,
-    /// The persons whom the ledger may know. None stands for everybody.
+    /// A filter of the persons whom the ledger may know. None means that anybody may be known.
     known_persons: Option<BloomFilter>,
 }
 
@@ -170,8 +169,8 @@ impl Agency {
         self.client.reading(Consistency::AtLeast(self.last_index()))
     }
 
-    /// Lists the accounts, and remembers the owners of those to `include`. A load of many rows then need not look up
-    /// anybody else. A load of few rows skips this.
+    /// Lists the accounts, and remembers the owners of those that `include` accepts, so that a large load
+    /// need not look up anybody else. Does nothing for a small load.
     pub(crate) async fn load_known_persons(
         &mut self,
         rows: u64,
@@ -277,8 +276,9 @@ impl Agency {
         Ok(answers)
     }
 
-    /// Keeps those ids of persons and relations for which this agency has loaded nothing after a log index. It reads the
-    /// journal, which knows this even when the ledger has forgotten the request ids.
+    /// Filters `ids` of persons and relations down to those for which this agency has loaded nothing after
+    /// log `index`. It reads the journal, which still has this after the ledger has forgotten the request
+    /// ids.
     pub(crate) async fn unchanged_since(
         &self,
         index: u64,
@@ -301,7 +301,7 @@ impl Agency {
                     break;
                 }
                 Ok(Err(error)) => return Err(error.into()),
-                // The watch is still moving, through the entries of other callers.
+                // The watch is still advancing through other callers' entries.
                 Err(_) if watch.next_index() > previous_index => continue,
                 Err(_) => {
                     return Err(CliError::new(
@@ -376,7 +376,7 @@ pub async fn run_concurrently<T>(
     stream::iter(queries).buffered(MAX_CONCURRENT_QUERIES).try_collect().await
 }
 
-/// A refusal in the words of the catalogue, with its name.
+/// The message for a refusal, followed by the name of its reason.
 pub fn describe_refusal(refused: &Refused) -> String {
     format!("{} ({})", reason(refused.reason), refused.text().name.trim_start_matches("REASON_"))
 }

@@ -1,4 +1,4 @@
-//! A row of balances: a credit whose reference follows from the person.
+//! Books opening balances as credits, with a reference per person.
 
 use crate::agency::{Agency, describe_refusal, run_concurrently};
 use crate::kinds::{self, PERSON};
@@ -102,7 +102,8 @@ impl BalanceRow {
         })
     }
 
-    /// The verdict on a row that must not be sent. The ledger is asked only if the account may have credits.
+    /// Returns a verdict if the row must not be sent. The ledger is asked only if the account may have
+    /// credits.
     async fn first_verdict(&self, agency: &Agency) -> Result<Option<Verdict>, CliError> {
         if agency.may_know(self.person) {
             self.verdict_from_ledger(agency).await
@@ -111,7 +112,8 @@ impl BalanceRow {
         }
     }
 
-    /// The verdict if the account has had no credits: a balance of zero is not sent, and any other one is.
+    /// The verdict for an account that has had no credits: `Zero` for a zero balance, and otherwise none, so
+    /// that the row is sent.
     fn verdict_without_credits(&self) -> Option<Verdict> {
         (self.fen == 0).then_some(Verdict::Zero)
     }

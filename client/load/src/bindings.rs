@@ -33,7 +33,7 @@ const KINSHIPS: &[(Kinship, &[&str])] = &[
     ),
 ];
 
-/// The beginning of the reference of a quota that the bridge must freeze.
+/// The reference prefix of a quota that the bridge has yet to freeze.
 const UNFROZEN_PREFIX: &str = "opening/";
 
 /// A relation that exists in the province's book, with its unused quota.
@@ -88,7 +88,7 @@ impl ReadRow for BindingRow {
     }
 }
 
-/// Stands for the row of a call whose answer does not matter.
+/// The row index for a call whose answer is ignored.
 const NO_ROW: usize = usize::MAX;
 
 impl LoadRow for BindingRow {
@@ -190,7 +190,8 @@ impl BindingRow {
         Ok(Some(Verdict::Rejected(reason)))
     }
 
-    /// True if the two have ended a relation on the row's day or later. An old file must not bring it back.
+    /// True if this donor and beneficiary have ended a relation on or after the row's start day. An old file
+    /// must not bring it back.
     async fn has_ended(&self, agency: &Agency) -> Result<bool, CliError> {
         let ended = match agency.reader().relations(self.donor, v1::Side::Donor).ended().all().await {
             Err(client::Error::Absent { .. }) => return Ok(false),
@@ -241,14 +242,14 @@ impl BindingRow {
         if !agency.is_externally_held {
             return Call::ImportQuota(v1::ImportQuota { relation, amount });
         }
-        // Without a freeze, the reference follows from the relation, so that no quota is funded twice.
+        // Without a freeze, the reference is derived from the relation, so that no quota is funded twice.
         let reference =
             if self.freeze.is_empty() { format!("{UNFROZEN_PREFIX}{relation}") } else { self.freeze.clone() };
         Call::FundQuota(v1::FundQuota { relation, amount, reference, expiry: None, imported: true })
     }
 
-    /// Looks into a refused import. Returns the relation if the ledger already has that of the row, and otherwise the
-    /// reason for which the row is rejected.
+    /// Examines a refused import. Returns the ledger's relation if it matches the row, and otherwise the
+    /// reason for rejecting the row.
     async fn existing_relation(
         &self,
         agency: &Agency,
@@ -273,7 +274,7 @@ impl BindingRow {
             _ => None,
         };
         let Some(existing) = existing else { return Ok(Err(describe_refusal(refused))) };
-        // A relation that the parties have made in the ledger has no such day.
+        // `since` is empty for a relation that was created in the ledger and not imported.
         let is_same = existing.state() == v1::RelationState::Active
             && existing.kinship() == self.kinship
             && (existing.since.is_empty() || existing.since == self.since)
@@ -286,14 +287,13 @@ impl BindingRow {
         Ok(Ok(ImportedRelation { relation: existing.relation, is_new: false }))
     }
 
-    /// The verdict on a row whose quota was refused.
     async fn refused_quota_verdict(
         &self,
         agency: &Agency,
         relation: String,
         refused: &Refused,
     ) -> Result<Verdict, CliError> {
-        // An earlier copy of the row is refused for its reference, if it has one.
+        // The refusal that a row gets if it was loaded before.
         let repeated = if agency.is_externally_held { Reason::ReferenceUsed } else { Reason::QuotaImported };
         if refused.reason == repeated {
             let is_same_grant = |grant: &v1::Grant| {
@@ -320,7 +320,8 @@ impl BindingRow {
         }
         let account = agency.person(self.donor).await?.and_then(|donor| donor.account);
         let Some(account) = account else { return Ok(false) };
-        // If the area has no booking with the used reference, it is the donor's own, from the area before a move.
+        // The reference is known to be used. If this area has no booking for it, the booking is in the area
+        // where the donor was before a move.
         Ok(agency.booking(&account.area, &self.freeze).await?.is_none_or(|booking| {
             booking.person == self.donor.to_string()
                 && yuan::parse(&booking.amount) == Some(self.quota.into())

@@ -22,12 +22,12 @@ const STATUSES: &[(bool, &[&str])] = &[
 /// The provinces that are one city.
 const MUNICIPALITIES: [u64; 4] = [11, 12, 31, 50];
 
-/// The age from which an export may be yesterday's, and so changes no institution that the ledger has.
+/// An export older than this may be yesterday's, and so may not change an institution that the ledger already
+/// has.
 const MAX_AGE: Duration = Duration::from_hours(20);
 
 /// By default, a file may stop one in so many of the institutions that take payments.
 const INSTITUTIONS_PER_STOP: u64 = 100;
-/// The most lines that a message lists.
 const MAX_LISTED_LINES: usize = 20;
 
 /// A designated institution.
@@ -35,7 +35,7 @@ pub struct InstitutionRow {
     code: String,
     /// Its pooling area, or a district of that.
     place: String,
-    /// None if the file does not say.
+    /// Whether it takes payments. None if the file does not say.
     is_open: Option<bool>,
     is_outdated: bool,
 }
@@ -118,7 +118,7 @@ impl InstitutionRow {
             )));
         };
         let wallet_open = self.is_open.or(known.map(|known| known.wallet_open)).unwrap_or(true);
-        // One that has moved and ended is stopped where the ledger has it.
+        // An institution that has both moved and closed is stopped in the area where the ledger has it.
         let stays = known.filter(|known| !wallet_open || area.pool.as_ref() == Some(&known.area));
         let area = stays.map_or(&area.area, |known| &known.area);
         if let Some(known) = known {
@@ -131,7 +131,7 @@ impl InstitutionRow {
                     MAX_AGE.as_secs() / 3_600
                 )));
             }
-            // Opening the code would end the succession.
+            // Reopening it would cancel the succession.
             if let Some(successor) = &known.successor {
                 return Break(Verdict::Rejected(tr!(
                     "{} has succeeded it: set its status to stopped",

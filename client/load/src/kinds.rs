@@ -1,10 +1,11 @@
-//! The kinds of table that offices hand in. Each is one declaration, which [`Table`](crate::Table) applies.
+//! Declares the kinds of table that offices submit. [`Table`](crate::Table) reads a file according to its
+//! declaration.
 
 use spreadsheet::Kind;
 use spreadsheet::sheet::Column;
 use spreadsheet::sheet::ColumnType::{Day, Document, Id, Money, Words};
 
-/// Declares kinds, and lists them for the test of the guards.
+/// Declares the kinds, and lists them in `ALL` for the tests of the input checks.
 macro_rules! kinds {
     ($($(#[$doc:meta])* $name:ident = $kind:expr;)*) => {
         $($(#[$doc])* pub const $name: Kind<'_> = $kind;)*
@@ -71,7 +72,7 @@ kinds! {
         required: &[&["kinship"], &["since"]],
         ..Kind::PLAIN
     };
-    /// The designated institutions. A void row stops one.
+    /// The designated institutions. A void row stops its institution.
     INSTITUTIONS = Kind {
         reads_void_rows: true,
         columns: &[
@@ -160,7 +161,7 @@ kinds! {
         required: &[&["psn_part_amt"], &["acct_pay"], &["acct_mulaid_pay"], &["psn_cash_pay"]],
         ..Kind::PLAIN
     };
-    /// The same, for `reconcile --aid-only`.
+    /// Settlements, for `reconcile --aid-only`.
     AID_OF_SETTLEMENTS = Kind { required: &[&["acct_mulaid_pay"]], ..SETTLEMENTS };
     /// The bills of the test patients, for `platform check`.
     PLATFORM_BILLS = Kind {

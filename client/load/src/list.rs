@@ -17,12 +17,12 @@ const MAX_LINE_BYTES: u64 = 64 << 10;
 
 pub struct ListEntry {
     pub document: IdentityDocument,
-    /// The cells of the columns that are carried along.
+    /// The cells of the extra columns that are copied to the output.
     pub carried: Vec<String>,
 }
 
-/// Checks a whole list, and then passes each row to `visit`, or the reason why it gets no id. `carried` has the headings of
-/// the columns whose cells come with each document. Messages call the list `name`.
+/// Checks a whole list, and then calls `visit` with each row, or with the reason why it gets no id. `carried`
+/// has the headings of extra columns to return with each document. `name` is the list's name in messages.
 pub fn for_each<E: From<CliError>>(
     name: &Path,
     input: Input,
@@ -62,11 +62,11 @@ fn carried_column(heading: &str) -> Column {
         .chain(COMMON)
         .chain([&PERSON_NUMBER])
         .find(|column| column.has_heading(heading));
-    // The names of columns last as long as the program.
+    // A column's name must be `'static`, so the heading is leaked.
     known.copied().unwrap_or_else(|| Column::new(heading.to_owned().leak(), ColumnType::Id, &[]))
 }
 
-/// Empty lines may only stand at the end, because each id belongs to the line with its number.
+/// Empty lines are allowed only at the end, because ids are matched by line number.
 fn read_lines(
     text: &str,
     odd: OddNumbers,

@@ -14,7 +14,7 @@ use spreadsheet::sheet::{BYTE_ORDER_MARK, Column, ColumnType, PlainCsvWriter};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-/// The headings that the rejected rows get. The last one is added only if they have no such column.
+/// The headings of the columns added to rejected rows. The last is added only if the table lacks that column.
 const ADDED_HEADINGS: [&str; 3] =
     ["原行号 source line", "未导入原因 reject reason", "原导出时间 exported at"];
 
@@ -24,8 +24,8 @@ pub fn name_taken(path: &Path) -> CliError {
         .next(tr!("move it away, or give another name"))
 }
 
-/// Copies the rows for which `reason` returns one into a csv file, to the `given` path or beside the table. Returns the path, if there are
-/// any such rows.
+/// Copies the rows for which `reason` returns a text into a CSV file, at the `given` path or beside the
+/// table. Returns the path if there are any such rows.
 pub fn write_rejects(
     table: &Table,
     given: Option<&Path>,
@@ -35,7 +35,8 @@ pub fn write_rejects(
     let first_choice = given.map_or_else(|| rejects_name(table, 1), Path::to_owned);
     let mut rows = table.rows()?;
     let mut file = None;
-    // The columns of an earlier load are replaced. The time of the export stays, because a correction gives the file a new one.
+    // The line and reason columns of an earlier load are replaced. `exported_at` is kept, because editing the
+    // file changes its modification time.
     let is_kept = |position: &usize| {
         rows.column_at(*position).is_none_or(|column| !["source_line", "reject_reason"].contains(&column.en))
     };
@@ -83,7 +84,7 @@ fn protect_cell(column: Option<&Column>, content: &str) -> String {
     let cell = RawCell::new(content);
     let text = cell.text();
     match column.map(|column| column.kind) {
-        // What a workbook has shown to be wrong must not pass once it is a text.
+        // Mark merged or mangled cells, so that they are still rejected as text.
         Some(ColumnType::Money) if cell.is_merged() => format!("#{text}?"),
         Some(ColumnType::Id | ColumnType::Document)
             if cell.is_mangled() && !RawCell::new(text).is_mangled() =>
@@ -148,7 +149,7 @@ pub fn write_ids<R: ReadRow>(table: &Table, path: &Path, observer: &dyn Observer
     Ok(())
 }
 
-/// The first line that can be read of each person.
+/// For each person, the number of the first readable line.
 fn first_lines<R: ReadRow>(table: &Table) -> Result<ExternalSorter<u64>, CliError> {
     let mut persons = ExternalSorter::beside(&table.path);
     let mut rows = table.rows()?;

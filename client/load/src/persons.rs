@@ -23,7 +23,6 @@ pub struct PersonRow {
     retired: Option<bool>,
 }
 
-/// The next step of a row.
 enum Step {
     Enrol,
     /// The person is enrolled, but not yet with the row's status.
@@ -57,7 +56,7 @@ impl LoadRow for PersonRow {
 
     async fn prepare(agency: &mut Agency, _table: &Table) -> Result<(), CliError> {
         if agency.has_level(ledger::level::EXPORT_REPORTS) {
-            // The ledger refuses a report that is older than the last one.
+            // Probe for earlier exports: the ledger refuses a report dated 1970 if it has a later one.
             let report = v1::ReportExport { written_at: Some(UNIX_EPOCH.into()), ..Default::default() };
             let outcome = agency.forecast(Call::ReportExport(report)).await?;
             agency.has_exports =
@@ -85,7 +84,7 @@ impl LoadRow for PersonRow {
     }
 }
 
-/// Enrols the persons whose next step that is, and moves each to the step after it.
+/// Enrols the persons whose next step is `Enrol`, and advances their steps.
 async fn enrol(agency: &Agency, rows: &[PersonRow], steps: &mut [Step]) -> Result<(), CliError> {
     let pending = (0..rows.len()).filter(|index| matches!(steps[*index], Step::Enrol));
     let enrolments = pending.map(|index| (index, rows[index].enrolment())).collect();
@@ -164,7 +163,8 @@ impl PersonRow {
         let step = match agency.person(self.person).await? {
             Some(person) if person.provisional && may_replace(&person) => return Ok(Step::Enrol),
             Some(person) if self.names_area_of(&person) => self.step_for_enrolled(&person),
-            // An enrolment would end her relations, although she has no new job, or has only moved within the province.
+            // An enrolment would end the person's relations, although they have no new job, or have only
+            // moved within the province.
             person
                 if is_between_jobs
                     && (!self.is_normal()

@@ -34,7 +34,7 @@ pub struct LoadHeader {
 }
 
 impl LoadHeader {
-    /// The header of a load that begins now. `file` is the fingerprint of the book.
+    /// The header for a new load. `file` is the fingerprint of the table and the key.
     pub fn new(file: String, agency: &Agency) -> LoadHeader {
         LoadHeader {
             version: VERSION,
@@ -65,7 +65,7 @@ impl LoadHeader {
 pub struct FinishedBatch {
     /// The counts of all rows so far.
     pub tally: LoadTally,
-    /// A log index before all transactions of the rows below.
+    /// A log index that precedes all transactions of later batches.
     pub index: u64,
     /// The rejected lines of this batch, with their reasons.
     pub rejects: Vec<(u64, String)>,
@@ -183,7 +183,6 @@ fn restart_hint() -> String {
     tr!("--restart begins at the first row; rows that the ledger has are not loaded twice")
 }
 
-/// Reads the file, a line at a time.
 struct ProgressReader {
     path: PathBuf,
     file: BufReader<File>,

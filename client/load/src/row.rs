@@ -15,7 +15,7 @@ pub trait ReadRow: Sized + Send + 'static {
     fn read(rows: &Rows) -> Result<Self, String>;
 }
 
-/// A kind of row that is brought into the ledger by itself, whatever the other rows say.
+/// A kind of row that is loaded independently of the other rows.
 #[allow(async_fn_in_trait, reason = "a load runs in one task, so its futures need not be Send")]
 pub trait LoadRow: ReadRow {
     /// The name of the kind. It is a part of the name of the progress file.
@@ -25,7 +25,7 @@ pub trait LoadRow: ReadRow {
     /// The most batches that are in flight. The version of the progress file must change with it.
     const MAX_BATCHES_IN_FLIGHT: usize;
 
-    /// The verdict on a row with this amount that an earlier load has not rejected.
+    /// The verdict on a row with this amount, if an earlier, finished load of the file has accepted it.
     fn loaded_before(_fen: i64) -> Verdict {
         Verdict::AlreadyPresent(String::new())
     }
@@ -35,7 +35,7 @@ pub trait LoadRow: ReadRow {
         Ok(())
     }
 
-    /// Brings rows into the ledger, whichever of their steps were done before. Returns a verdict for each.
+    /// Loads rows into the ledger, skipping the steps that are already done. Returns a verdict for each row.
     async fn load(agency: &Agency, rows: &[Self]) -> Result<Vec<Verdict>, CliError>;
 }
 

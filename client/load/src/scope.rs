@@ -1,4 +1,4 @@
-//! The province or the area whose book it is.
+//! The province or area for which a load acts.
 
 use client::{Caller, Keeper};
 
@@ -27,7 +27,7 @@ impl Scope {
         area.starts_with(&self.code)
     }
 
-    /// True if it has the person's office, or the pool into which that was merged.
+    /// True if the scope contains the person's office, or the pooling area into which that office was merged.
     pub fn insures(&self, person: &client::v1::Person) -> bool {
         self.contains(&person.area) || self.contains(&person.office)
     }
@@ -37,7 +37,7 @@ impl Scope {
         if self.is_province() { Keeper::Province(self.code.clone()) } else { Keeper::Area(self.code.clone()) }
     }
 
-    /// Its agency.
+    /// The scope's agency.
     pub fn caller(&self) -> Caller {
         if self.is_province() { Caller::province(&self.code) } else { Caller::agency(&self.code) }
     }

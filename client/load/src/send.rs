@@ -11,9 +11,7 @@ use std::collections::{HashSet, VecDeque};
 use std::pin::pin;
 use tokio::sync::mpsc;
 
-/// The number of rows in a batch.
 const BATCH_ROWS: usize = 2_000;
-/// The number of batches that are read ahead.
 const PREFETCHED_BATCHES: usize = 2;
 
 /// A line of the file, with its verdict once that is known.
@@ -119,8 +117,8 @@ fn read_batches<R: LoadRow>(
     }
 }
 
-/// Counts rows as loaded that are already present only because the interrupted run has sent them, after the log index
-/// `since`. So the counts of a resumed load are those of an uninterrupted one.
+/// Changes `AlreadyPresent` to `Loaded` for rows that the interrupted run sent after the log index `since`. A
+/// resumed load thus reports the same counts as an uninterrupted one.
 async fn credit_earlier_run(
     agency: &Agency,
     since: u64,

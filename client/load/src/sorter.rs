@@ -23,7 +23,7 @@ pub trait Sortable: Ord + Serialize + DeserializeOwned + 'static {}
 
 impl<T: Ord + Serialize + DeserializeOwned + 'static> Sortable for T {}
 
-/// Stores a row behind its length.
+/// Writes a row with a length prefix.
 fn write_row(row: &impl Sortable, run: &mut impl Write) -> io::Result<()> {
     let bytes = codec::encode(row);
     run.write_all(&u32::try_from(bytes.len()).map_err(io::Error::other)?.to_le_bytes())?;
@@ -46,7 +46,7 @@ pub struct ExternalSorter<T> {
 }
 
 impl<T: Sortable> ExternalSorter<T> {
-    /// Sorts in the folder of a file, because the usual place for temporary files may be in memory.
+    /// A sorter that spills to the folder of `file`, because the system's temporary folder may be in memory.
     pub fn beside(file: &Path) -> ExternalSorter<T> {
         ExternalSorter {
             folder: folder_of(file).to_owned(),

@@ -3,7 +3,7 @@
 use crate::table::Table;
 use program::{CliError, Exit};
 
-/// The number that any file may stop.
+/// Any file may stop this many without confirmation.
 const MIN_LIMIT: u64 = 10;
 
 /// The persons or institutions that a file would stop.
@@ -16,8 +16,8 @@ pub(crate) struct Stops {
 }
 
 impl Stops {
-    /// Fails if they are more than was confirmed, or else than is plausible. `all` counts those that the ledger has, and `explain`
-    /// gets the limit.
+    /// Fails if `count` exceeds the confirmed or default limit. `all` yields the ledger's total, and
+    /// `explain` gets the limit.
     pub async fn check(
         self,
         file: &Table,

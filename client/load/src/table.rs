@@ -34,7 +34,7 @@ pub struct TableOptions {
 }
 
 impl TableOptions {
-    /// The options of a command that enrols nobody, and so takes odd identity numbers.
+    /// The options for a command that enrols nobody, and so accepts odd identity numbers.
     pub fn for_lookups(key: Option<PersonKey>) -> TableOptions {
         TableOptions { key, odd_numbers: OddNumbers::Admit, more_columns: Vec::new() }
     }
@@ -68,7 +68,7 @@ impl Table {
         Table::of_input(path, input, kind, options, observer)
     }
 
-    /// Like [`Table::open`], for bytes that messages call `path`.
+    /// Like [`Table::open`], for an open input named `path`.
     pub fn of_input(
         path: &Path,
         input: Input,
@@ -86,7 +86,7 @@ impl Table {
         if options.key.is_none() && kind.key.iter().any(lacks_id) {
             return Err(unreadable(rows::needs_key()));
         }
-        // A kind that needs nothing but its key says nothing that another column could change.
+        // If a kind requires only its key, no unread column can change the meaning of its rows.
         if !kind.required.is_empty() {
             headings::check_unread(&header, &columns).map_err(unreadable)?;
         }
@@ -159,8 +159,9 @@ impl Table {
             .next(tr!("wait until the file is complete, and try again")))
     }
 
-    /// Fails for a text whose last line has no end, as after a broken transfer. What is left of an amount or a day may look
-    /// right, and a row that is missing may be the successor of an insurance that the file ends.
+    /// Fails if a text file does not end with a line break, as after an interrupted transfer. A truncated
+    /// amount or date may look valid, and a missing row may be the new insurance that replaces one that the
+    /// file ends.
     pub fn check_not_cut(&self) -> Result<(), CliError> {
         let mut end = [0; 3];
         let read = self.input.file().read_exact_at(&mut end, self.opened.0.saturating_sub(3));

@@ -1,10 +1,10 @@
-//! Makes the ledger say about persons what a province's export says.
+//! Brings the ledger's records of persons in line with a province's export.
 //!
-//! [`Update::compare`] sorts the rows by person, looks each person up, and plans the changes. The plan lies on disk. It
-//! is then either shown or sent, so nothing is sent that was not counted before.
+//! [`Update::compare`] sorts the rows by person, looks each person up, and plans the changes. The plan is
+//! stored on disk. It is then either shown or sent, so nothing is sent that was not counted before.
 //!
-//! An update keeps no progress, and its request ids are new each time. Its changes follow from the difference between
-//! the file and the ledger, so a repeated run sends only what is still missing.
+//! An update keeps no progress file, and its request ids are new each time. Its changes follow from the
+//! difference between the file and the ledger, so a repeated run sends only what is still missing.
 
 mod change;
 mod compare;
@@ -36,7 +36,8 @@ use std::path::{Path, PathBuf};
 
 /// By default, a file may end the insurance of one in so many of the agency's persons in the ledger.
 const PERSONS_PER_ENDING: u64 = 100;
-/// By default, it may stop the insurance of one in so many. That ends no relation, and many jobs end with a month.
+/// The same for stopped insurances. It is looser, because a stop ends no relation, and many jobs end with the
+/// month.
 const PERSONS_PER_STOP: u64 = 10;
 
 /// The treatment of persons whom no agency has enrolled.
@@ -50,16 +51,17 @@ pub enum UnknownPersons {
 #[derive(Clone, Debug, Default)]
 pub struct UpdateTally {
     pub changed: u64,
-    /// The rows that say what the ledger says.
+    /// The rows that already match the ledger.
     pub unchanged: u64,
     /// The rows of persons who are not insured with the agency in the ledger, and are not to be enrolled.
     pub left_out: u64,
-    /// The rows about an insurance that the ledger does not keep: a former, a lower or a supplementary one.
+    /// The rows about an insurance that the ledger does not record: a former, lower-priority or supplementary
+    /// one.
     pub passed_over: u64,
     pub rejected: u64,
     /// The number of rejected rows of which some changes were made.
     pub partly: u64,
-    /// The number of left out or passed over rows that wait for the end of an employee's gap.
+    /// How many of the left-out or passed-over rows wait for an employee's gap between two jobs to end.
     pub waiting: u64,
     pub changes: BTreeMap<ChangeKind, u64>,
 }
@@ -85,9 +87,9 @@ pub struct UpdateReport {
     pub tally: UpdateTally,
     /// The file with the rejected rows, if there are any.
     pub rejects: Option<PathBuf>,
-    /// The file with those of them that a higher office decides.
+    /// The file with the rejected rows that a higher office must decide.
     pub conflicts: Option<PathBuf>,
-    /// The list of the rows that wait.
+    /// The file that lists the deferred rows.
     pub waiting: Option<PathBuf>,
     /// The reason why the file does not count as an export.
     pub not_counted: Option<String>,
@@ -106,7 +108,7 @@ pub struct UpdatePlan {
     ended: u64,
     /// The number of persons who would be stopped, frozen or in arrears.
     stopped: u64,
-    /// The number of changed persons about whom the ledger only learns what no agency has told it yet.
+    /// The number of persons whose changes only add facts that no agency has reported yet.
     added: u64,
     changed: ExternalSorter<ChangedPerson>,
     rejected: ExternalSorter<RejectedLine>,
@@ -115,8 +117,9 @@ pub struct UpdatePlan {
 }
 
 impl UpdatePlan {
-    /// Fails if the plan would change persons from an outdated file, or would end or stop more insurances than `max_ended`, or
-    /// else than is plausible. The relations that end with them would not come back with a corrected file.
+    /// Fails if the plan would change persons from an outdated file, or would end or stop more insurances
+    /// than `max_ended` or, without it, the default limit. A corrected file would not restore the relations
+    /// that end with them.
     pub async fn check(&self, update: &Update<'_>, max_ended: Option<u64>) -> Result<(), CliError> {
         let UpdatePlan { ended, stopped, .. } = *self;
         if self.tally.changed > 0 {

@@ -1,4 +1,4 @@
-//! Keeps what must survive a power cut off file systems in memory.
+//! Refuses to store durable data on an in-memory file system.
 
 use crate::tr;
 use crate::{CliError, Exit};
@@ -17,7 +17,7 @@ pub fn is_in_memory(path: &Path) -> bool {
     nearest.is_some_and(|system| IN_MEMORY_TYPES.contains(&(system.f_type as u32)))
 }
 
-/// Refuses a place for the data of a service, unless it is on a disk and belongs to this user.
+/// Refuses a service's data path unless it is on a disk and belongs to this user.
 pub fn require_own_disk(path: &Path) -> Result<(), CliError> {
     if is_in_memory(path) && std::env::var_os(IN_MEMORY_VARIABLE).is_none() {
         let place = path.display();

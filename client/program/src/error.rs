@@ -104,7 +104,7 @@ impl fmt::Display for CliError {
 
 impl std::error::Error for CliError {}
 
-/// The exit code for the reason in a status.
+/// The exit code for a gRPC status with this reason and code.
 pub fn exit_of(reason: Reason, code: Code) -> Exit {
     match reason {
         Reason::WrongCluster

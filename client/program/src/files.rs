@@ -98,8 +98,8 @@ impl PartialFile {
         self.path.clone()
     }
 
-    /// Syncs the file, and gives it the first of these names that is free. A name whose file has the same bytes
-    /// counts as well. Returns the name, or none if all are taken by other files.
+    /// Syncs the file, and renames it to the first of these names that is free. If a name already has an
+    /// identical file, that file is used instead. Returns the name, or none if all are taken by other files.
     pub fn persist_as_any(
         mut self,
         names: impl IntoIterator<Item = PathBuf>,

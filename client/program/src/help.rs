@@ -25,7 +25,7 @@ pub fn parse<T: FromArgMatches>(command: Command) -> T {
         .unwrap_or_else(|error| exit_with(&with_best_suggestion(error)))
 }
 
-/// Clap suggests every command that begins alike, with the most similar one last.
+/// Keeps only the best of clap's suggestions. Clap lists every similar subcommand, with the closest one last.
 fn with_best_suggestion(mut error: clap::Error) -> clap::Error {
     if let Some(ContextValue::Strings(names)) = error.get(ContextKind::SuggestedSubcommand) {
         let best = names.last().cloned().into_iter().collect();

@@ -110,8 +110,8 @@ fn in_language<T>(language: Language, function: impl FnOnce() -> T) -> T {
     result
 }
 
-/// A text of which it is not known yet if a person or the log will get it, such as an error that may be retried.
-/// It is displayed in the language of the user.
+/// A text kept in both English and the user's language, because it may go to the log or to a person, as with
+/// an error that may be retried. It is displayed in the user's language.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Message {
     english: Box<str>,

@@ -23,7 +23,6 @@ pub use tracing_subscriber::filter::{LevelFilter, Targets};
 
 /// The capacity of the queue of lines. Further lines are lost.
 const MAX_QUEUED_LINES: usize = 4_096;
-/// The timeout for writing the last lines at the end of the process.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
 static QUEUE: OnceLock<NonBlocking> = OnceLock::new();
@@ -107,7 +106,7 @@ fn start_thread() {
 fn append_to_stderr() {
     let stderr = io::stderr();
     if let Ok(flags) = rustix::fs::fcntl_getfl(&stderr) {
-        // If the system refuses, only the beginning of a rotated file is wrong.
+        // If this fails, the only harm is a hole at the start of a rotated file.
         rustix::fs::fcntl_setfl(&stderr, flags | rustix::fs::OFlags::APPEND).ok();
     }
 }

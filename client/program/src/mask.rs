@@ -1,7 +1,7 @@
 //! Masks ids of persons, identity numbers and keys in texts that come from others, such as the error of a database, or that
 //! leave the operator's hands.
 
-/// The number of hexadecimal digits from which on a number may be an id or a key.
+/// A hexadecimal number with at least this many digits may be an id or a key.
 const MIN_SECRET_HEX_DIGITS: usize = 32;
 /// Patterns for [`starts_with_pattern`]. An identity number has the year and the month of birth in its middle.
 const PATTERNS: [&str; 2] = ["hhhhhhhh-hhhh-hhhh-hhhh-hhhhhhhhhhhh", "000000y000m000000x"];

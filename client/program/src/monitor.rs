@@ -1,4 +1,5 @@
-//! What the ports for monitoring share: their settings, health checks for `/readyz`, and the form of metrics.
+//! Shared code for the monitoring ports: their settings, health checks for `/readyz`, and the encoding of
+//! metrics.
 
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
@@ -38,7 +39,8 @@ pub struct GaugeReading {
     pub value: f64,
 }
 
-/// The gauge for the end of a service's certificate for the ledger. Without a certificate, nothing ends.
+/// The gauge for the expiry time of a service's ledger certificate. Without a certificate, it reports a time
+/// in the far future.
 pub fn ledger_certificate(expiry: Option<SystemTime>) -> GaugeReading {
     let seconds = |expiry: SystemTime| expiry.duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64();
     GaugeReading {
@@ -48,7 +50,7 @@ pub fn ledger_certificate(expiry: Option<SystemTime>) -> GaugeReading {
     }
 }
 
-/// Counters that begin at zero, so that an alert sees the first case.
+/// Creates all series at once, so that an alert sees the first increase.
 pub fn counters(label: &'static str, values: impl IntoIterator<Item = (&'static str, u64)>) -> Counters {
     let family = Counters::default();
     for (value, count) in values {
@@ -74,7 +76,8 @@ pub fn encode(registry: &Registry) -> String {
     text
 }
 
-/// The answer of `/readyz`, from whether each thing that a service needs is up. One that was not checked has no line.
+/// Builds the `/readyz` response from the state of each dependency. A dependency that was not checked gets no
+/// line.
 pub fn readiness(needs: impl IntoIterator<Item = (&'static str, Option<bool>)>) -> (StatusCode, String) {
     let mut status = StatusCode::OK;
     let mut text = String::new();
@@ -91,7 +94,7 @@ pub fn readiness(needs: impl IntoIterator<Item = (&'static str, Option<bool>)>) 
     (status, text)
 }
 
-/// The check of something that a service needs.
+/// A cached health check of one dependency.
 pub struct Probe {
     name: &'static str,
     last: Mutex<Option<ProbeResult>>,
@@ -108,7 +111,7 @@ impl Probe {
         Probe { name, last: Mutex::default() }
     }
 
-    /// True if `ask` succeeds in time, or has just done so. Logs each change.
+    /// True if `check` succeeds in time, or has just done so. Logs each change.
     pub async fn is_up(&self, check: impl Future<Output = Result<(), String>>) -> bool {
         let mut last = self.last.lock().await;
         if let Some(cached) = *last

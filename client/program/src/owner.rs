@@ -10,8 +10,8 @@ const ROOT: u32 = 0;
 
 /// Refuses a file or folder of another user. Call it before the first write to a file or folder of a service.
 ///
-/// A path that does not exist yet belongs to the owner of the nearest folder above it. Users other than root are refused only
-/// where they cannot write, because a share may give all its files to one user.
+/// A path that does not exist yet belongs to the owner of the nearest folder above it. Users other than root
+/// are refused only where they cannot write, because a network share may report one owner for all its files.
 pub fn require_owner(path: &Path) -> Result<(), CliError> {
     let path = std::path::absolute(path).unwrap_or_default();
     let nearest = path.ancestors().find_map(|place| Some((place, place.metadata().ok()?.uid())));
@@ -19,7 +19,8 @@ pub fn require_owner(path: &Path) -> Result<(), CliError> {
     let Some((place, owner)) = nearest else { return Ok(()) };
     let user = rustix::process::geteuid().as_raw();
     let may_write = user != ROOT && access(place, Access::READ_OK | Access::WRITE_OK).is_ok();
-    // A folder of root above a new path may be one of the system, which nobody must give away.
+    // If the path is new and the folder above it belongs to root, that may be a system folder, so do not
+    // suggest `chown`.
     if owner == user || may_write || (owner == ROOT && place != path) {
         return Ok(());
     }

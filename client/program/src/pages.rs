@@ -9,8 +9,8 @@ pub use gzip::compress_status;
 use axum::http::HeaderValue;
 use axum::response::Response;
 
-/// Headers of every response that has none of its own. The page may load and ask only what its port serves,
-/// so nothing that gets into it can send data elsewhere.
+/// Headers added to every response that does not set them itself. The page may only load from and connect to
+/// its own origin, so injected code cannot send data elsewhere.
 const SECURITY_HEADERS: [(&str, &str); 3] = [
     ("content-security-policy", "default-src 'self'; frame-ancestors 'none'"),
     ("x-content-type-options", "nosniff"),

@@ -1,4 +1,5 @@
-//! The flags, values, settings, paths and fields that a release has removed, so that an older script gets the step to take.
+//! The flags, values, settings, paths and fields that a release has removed, so that errors can tell the user
+//! of an older script what to use instead.
 
 use crate::tr;
 
@@ -12,7 +13,7 @@ const REMOVED: [(&str, Option<&str>); 11] = [
     ("monitor_listen", Some("monitor.listen")),
     ("timeout_seconds", Some("timeout = \"10s\"")),
     ("lag_seconds", Some("max_lag = \"30s\"")),
-    // A gateway's answered as `/livez`, and a bridge's as `/readyz`.
+    // `/healthz` behaved like `/livez` on a gateway, and like `/readyz` on a bridge.
     ("/healthz", Some("/livez (gateway), /readyz (bridge)")),
     // The fields of `gongji risks -o json`.
     (".risks", Some("aid")),
@@ -20,7 +21,7 @@ const REMOVED: [(&str, Option<&str>); 11] = [
     (".total", Some("aid")),
 ];
 
-/// Says what to do without a name. None unless it was removed.
+/// The migration advice for a removed name. None if the name was not removed.
 pub fn step(name: &str) -> Option<String> {
     let (_, successor) = REMOVED.iter().find(|(removed, _)| *removed == name)?;
     Some(match successor {

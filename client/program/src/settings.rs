@@ -20,7 +20,7 @@ use toml::de::DeTable;
 /// The similarity from which on a known key is suggested for an unknown one.
 const MIN_SIMILARITY: f64 = 0.8;
 
-/// The text of a settings file, with what its errors must name.
+/// The text of a settings file, with the context for its error messages.
 #[derive(Clone, Debug)]
 pub struct SettingsFile {
     pub name: String,
@@ -35,7 +35,8 @@ impl SettingsFile {
         match File::open(path).and_then(read_to_string) {
             Ok(text) => Ok(SettingsFile { name, text, check_command }),
             Err(error) => {
-                // A service is not started again after wrong settings, but must be when its disk is back.
+                // The exit code matters: a service is not restarted after a usage error, but must be after a
+                // disk error.
                 let is_disk_error = Errno::from_io_error(&error) == Some(Errno::IO);
                 let exit = if is_disk_error { Exit::InputOutput } else { Exit::Usage };
                 let message = tr!("cannot read the settings file {place}", name);

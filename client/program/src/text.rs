@@ -13,7 +13,7 @@ use std::borrow::Cow;
 use std::io::{self, BufRead, BufReader, Read};
 use std::path::Path;
 
-/// The number of lines beyond ASCII that decide the encoding of a text.
+/// The number of non-ASCII lines that are sampled to detect the encoding.
 const SAMPLE_LINES: usize = 1_000;
 /// The most bytes of a line that are held at once while the encoding is decided.
 const MAX_SAMPLE_LINE_BYTES: u64 = 16 << 10;
@@ -132,7 +132,8 @@ pub fn read_to_string(mut file: impl Read) -> io::Result<String> {
     Ok(text.trim_end_matches(CTRL_Z).to_owned())
 }
 
-/// Reads a file with a key or a password. It is UTF-8 or has a byte order mark: a wrong guess would give another key.
+/// Reads a file with a key or a password. It must be UTF-8 or have a byte order mark, because a wrongly
+/// guessed encoding would change the key.
 pub fn read_unicode(path: &Path) -> io::Result<String> {
     match UTF_8.decode(&std::fs::read(path)?) {
         (text, _, false) => Ok(text.into_owned()),

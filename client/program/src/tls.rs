@@ -1,5 +1,5 @@
-//! TLS with programs that are not ours: a province's platform, its book and its database, hospitals, and browsers. The links
-//! between clients and nodes have their own, in `client::trust`.
+//! TLS with third-party programs: a province's platform, its book and its database, hospitals, and browsers.
+//! TLS between clients and nodes is in `client::trust`.
 
 mod config;
 mod connector;
@@ -19,9 +19,10 @@ pub use server::{ClientAuthority, ServerCertificate};
 use rustls::crypto::CryptoProvider;
 use std::sync::Arc;
 
-/// The cryptography of `ring`, with all its curves, because the other ends are not ours.
+/// The `ring` crypto provider with all its curves, because third-party peers may need any of them.
 ///
-/// P-384 comes last. Its handshakes take so long that a burst of new connections delays requests, which then open further ones.
+/// P-384 comes last. Its handshakes are so slow that a burst of new connections delays requests, which then
+/// open further connections.
 #[expect(deprecated, reason = "it has no key exchange that withstands quantum computers")]
 pub fn provider() -> Arc<CryptoProvider> {
     use rustls::crypto::ring::{default_provider, kx_group};
@@ -29,7 +30,7 @@ pub fn provider() -> Arc<CryptoProvider> {
     Arc::new(CryptoProvider { kx_groups, ..default_provider() })
 }
 
-/// The same without P-384, for servers. They ignore the order of their curves.
+/// The provider without P-384, for servers, which ignore the order of their own curves.
 pub fn fast_provider() -> Arc<CryptoProvider> {
     let mut provider = provider();
     Arc::make_mut(&mut provider).kx_groups.retain(|group| group.name() != rustls::NamedGroup::secp384r1);

@@ -1,4 +1,4 @@
-//! A transaction that is being built: its verb, its request id and its deadline.
+//! A transaction that is being built: its payload, its request id and its deadline.
 
 mod transaction_types;
 
@@ -25,9 +25,9 @@ pub struct Call<V> {
     pub(crate) payload: V,
 }
 
-/// A verb of the ledger: one of the messages of [`v1::transaction::Call`](pb::transaction::Call).
+/// A transaction type: one of the messages of [`v1::transaction::Call`](pb::transaction::Call).
 pub trait TransactionType: Clone {
-    /// Converts the verb to its message.
+    /// Wraps the payload in its variant of the API's `Call`.
     fn into_call(self) -> PbCall;
 }
 
@@ -96,10 +96,9 @@ impl<V: TransactionType> Call<V> {
         self.client.submit(&self.prepare()).await
     }
 
-    /// Returns the outcome that the transaction would have now (预结算), without changing anything.
+    /// A dry run (预结算): returns the outcome that the transaction would have now, without changing anything.
     ///
-    /// The outcome may be another one when the transaction is sent. Ids and log positions in the
-    /// answer are not real.
+    /// The outcome may differ when the transaction is sent. Ids and log positions in the answer are not real.
     pub async fn forecast(&self) -> Result<Read<Outcome>, Error> {
         self.client.forecast(&self.prepare()).await
     }

@@ -13,7 +13,6 @@ use tonic::transport::Channel;
 
 /// The default deadline of a call with all its attempts.
 const DEFAULT_DEADLINE: Duration = Duration::from_secs(15);
-/// The default timeout of one attempt.
 const DEFAULT_ATTEMPT_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// The consistency of a query.
@@ -22,7 +21,7 @@ pub enum Consistency {
     /// Sees everything that was acknowledged before the query.
     #[default]
     Linearizable,
-    /// Sees at least this log index. With the index of a receipt, you read your own writes.
+    /// Sees at least this log index. Pass the index of a transaction's result to read your own writes.
     AtLeast(u64),
     /// Sees whatever the node has applied.
     Local,
@@ -54,7 +53,7 @@ pub struct Client {
     pub(crate) caller: Option<Caller>,
     pub(crate) consistency: Consistency,
     pub(crate) settings: ConnectSettings,
-    /// The members of staff and the key that each call names.
+    /// The staff names and the key fingerprint that are sent with each call.
     pub(crate) metadata: Metadata,
 }
 
@@ -108,8 +107,8 @@ impl Client {
         Client::of(Some(keyring.clone()), addresses)
     }
 
-    /// The time at which the first of this client's valid certificates expires, as the files are now. It is 1970 if none is
-    /// valid, and none without certificates.
+    /// The earliest expiry time among this client's currently valid certificates. It is 1970 if none is
+    /// valid, and `None` if the client uses no certificates.
     pub fn certificate_expiry(&self) -> Option<std::time::SystemTime> {
         let keys = self.nodes.keyring.as_ref()?.keys();
         let ends =
@@ -144,7 +143,6 @@ impl Client {
         })
     }
 
-    /// Returns when one of the nodes answers.
     async fn wait_for_any_node(self) -> Result<Client, Error> {
         match self.endpoints.prefer_first_reachable().await {
             Ok(()) => Ok(self),
@@ -217,7 +215,7 @@ impl Client {
         Client::of_nodes(self.nodes.only(self.nodes.addresses[0].clone()))
     }
 
-    /// Returns such a client for each of the addresses, in their order.
+    /// Returns a single-node client, like `first_node`, for each of the addresses, in their order.
     pub fn each_node(&self) -> Result<Vec<Client>, Error> {
         let addresses = self.nodes.addresses.iter();
         addresses.map(|address| Client::of_nodes(self.nodes.only(address.clone()))).collect()

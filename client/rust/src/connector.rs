@@ -17,7 +17,8 @@ use tonic::codegen::http::Uri;
 
 /// The first bytes of a client of HTTP/2.
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
-/// The first byte of a server of HTTP/2, because its settings are shorter than 64 KiB.
+/// The first byte that an HTTP/2 server sends: the high byte of its SETTINGS frame's length, which is below
+/// 64 KiB.
 const SETTINGS: u8 = 0;
 
 /// The number of connections to a node that were opened and closed, and of the reads that returned bytes.
@@ -28,7 +29,7 @@ struct ConnectionCounters {
     reads: AtomicUsize,
 }
 
-/// The counters of a node's connections, marked at some moment.
+/// A snapshot of a node's connection counters.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ConnectionMark {
     counters: Arc<ConnectionCounters>,

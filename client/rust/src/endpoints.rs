@@ -21,7 +21,6 @@ use succession::{Cluster, Succession};
 use tonic::Status;
 use tonic::transport::{Channel, Endpoint};
 
-/// The interval of HTTP/2 pings.
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(5);
 /// A connection is closed if a ping is not answered within this time.
 const KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -46,7 +45,7 @@ impl Nodes {
         Nodes { addresses, keyring, succession, endpoints: Mutex::default() }
     }
 
-    /// One node, with connections of its own. Both know the same clusters.
+    /// A separate pool for one address, sharing the known clusters.
     pub(crate) fn only(&self, address: String) -> Nodes {
         Nodes {
             addresses: vec![address],
@@ -84,7 +83,6 @@ impl Nodes {
     }
 }
 
-/// A connection, and the time when it was made.
 #[derive(Debug)]
 struct Connection {
     channel: Channel,
@@ -92,8 +90,8 @@ struct Connection {
     cluster: KnownCluster,
 }
 
-/// The cluster that a node has named, and the state of the connection before it was asked. A channel connects again by
-/// itself, and another node may answer then.
+/// The cluster that a node has reported, and the state of the connection at that time. A channel reconnects
+/// by itself, and may then reach a different node.
 type KnownCluster = Arc<Mutex<Option<(Arc<Cluster>, ConnectionMark)>>>;
 
 /// A node and the connection to it.
@@ -117,7 +115,7 @@ pub(crate) struct Endpoints {
     pub window: Window,
 }
 
-/// The certificate that seals messages.
+/// The certificate with which messages are signed.
 #[derive(Debug)]
 struct Signer {
     keyring: Keyring,
@@ -256,7 +254,6 @@ pub(crate) fn is_insecure(address: &str) -> bool {
     address.starts_with("http://")
 }
 
-/// True for a host name or an address of this machine.
 fn is_loopback(host: &str) -> bool {
     let address = host.trim_start_matches('[').trim_end_matches(']').parse::<IpAddr>();
     host == "localhost" || address.is_ok_and(|address| address.to_canonical().is_loopback())
@@ -325,7 +322,7 @@ fn connect_lazily(endpoint: &Endpoint, connector: &Connector) -> Connection {
     }
 }
 
-/// A connection that belongs to no pool, and so ends with its last call.
+/// Creates a connection that is not pooled, and so closes after its last call.
 pub(crate) fn connect_apart(address: &str, keyring: Option<&Keyring>) -> Result<Channel, Error> {
     Ok(Slot::new(address, keyring, &Purpose::Read)?.connect_lazily().channel)
 }

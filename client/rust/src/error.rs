@@ -76,7 +76,8 @@ impl Error {
     /// Converts a status that another attempt would get again.
     pub(crate) fn of(status: &Status) -> Error {
         if let Some((field, problem)) = status::field_of(status) {
-            // Batches name fields without this prefix. The same mistake should have one name.
+            // Batches report fields without this prefix, so strip it to name the field the same way in both
+            // cases.
             let field = field.strip_prefix("transaction.").map(str::to_owned).unwrap_or(field);
             return Error::Malformed { field, problem };
         }

@@ -52,8 +52,9 @@ impl Client {
 }
 
 impl Feed {
-    /// Fails with [`Error::Compacted`] once all nodes that answer lack the next index. By default, the feed waits
-    /// for those that are down, because they may keep it. This suits a reader that can begin again with a list.
+    /// Makes the feed fail with [`Error::Compacted`] once all reachable nodes lack the next index. By
+    /// default, it waits for the nodes that are down, because they may still have it. This suits a reader
+    /// that can resynchronise from a list query.
     pub fn skipping_unreachable_nodes(mut self) -> Feed {
         self.subscription.waits_for_all_nodes = false;
         self

@@ -1,5 +1,4 @@
-//! The Rust SDK of gongji (共济), a ledger that lets people pay with a relative's medical-insurance
-//! account.
+//! The Rust SDK of gongji (共济), a ledger that lets people pay with a relative's medical-insurance account.
 //!
 //! ```no_run
 //! use gongji_client::{Caller, Client, Kinship, Outcome, Yuan};
@@ -32,15 +31,12 @@
 //!
 //! # Outcomes and errors
 //!
-//! * [`Outcome::Done`] and [`Outcome::Refused`] are final. All nodes give the same answer, and
-//!   remember it under the request id. A few refusals are not remembered: see
-//!   [`Refused::is_final`].
-//! * [`Outcome::Reversed`] means that the transaction was done and later reversed. Only a request
-//!   that is sent again can get it.
-//! * [`Outcome::Unknown`] means that the transaction was sent, but no reply came before the
-//!   deadline.
-//! * An [`Error`] means that nothing was done. The transaction is malformed, was not sent, or is
-//!   not allowed.
+//! * [`Outcome::Done`] and [`Outcome::Refused`] are final. All nodes give the same answer, and remember it
+//!   under the request id. A few refusals are not remembered: see [`Refused::is_final`].
+//! * [`Outcome::Reversed`] means that the transaction was done and later reversed. Only a request that is
+//!   sent again can get it.
+//! * [`Outcome::Unknown`] means that the transaction was sent, but no reply came before the deadline.
+//! * An [`Error`] means that nothing was done. The transaction is malformed, was not sent, or is not allowed.
 //!
 //! # Many callers, watches and queries
 //!
@@ -50,12 +46,11 @@
 //!
 //! # Inside
 //!
-//! `connect` has the client, and `endpoints` its connections to the nodes. `endpoints::succession` keeps it away from a cluster
-//! that a restore has replaced. `retry` fails over to another
-//! node, with exponential backoff, and `window` applies backpressure when nodes are overloaded. `submit`,
-//! `submitter`, `query` and `subscription` build on them, and `watch` and `feed` on the last. `transaction_types` has a
-//! builder for every transaction. [`trust`] has the certificates, and [`proof`] checks receipts without any
-//! node.
+//! `connect` has the client, and `endpoints` its connections to the nodes. `endpoints::succession` keeps it
+//! away from a cluster that a restore has replaced. `retry` fails over to another node, with exponential
+//! backoff, and `window` applies backpressure when nodes are overloaded. `submit`, `submitter`, `query` and
+//! `subscription` build on them, and `watch` and `feed` on `subscription`. `transaction_types` has a builder
+//! for every transaction. [`trust`] has the certificates, and [`proof`] checks receipts without any node.
 #![deny(missing_docs)]
 
 mod amount;

@@ -1,4 +1,4 @@
-//! The metadata in which a call names members of staff, and the key of its ids.
+//! The gRPC metadata of a call: the names of staff, and the fingerprint of the person key.
 
 use std::collections::BTreeMap;
 use tonic::Request;
@@ -9,7 +9,8 @@ use tonic::metadata::{AsciiMetadataValue, MetadataValue};
 pub(crate) struct Metadata(BTreeMap<&'static str, AsciiMetadataValue>);
 
 impl Metadata {
-    /// The same with one more value. One that no header can carry becomes one that the node refuses.
+    /// Returns a copy with one more value. A value that is invalid in a header becomes `?`, which the node
+    /// refuses.
     pub(crate) fn with(&self, key: &'static str, value: &str) -> Metadata {
         let mut values = self.0.clone();
         values.insert(key, value.parse().unwrap_or(MetadataValue::from_static("?")));

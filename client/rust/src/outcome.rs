@@ -66,7 +66,7 @@ pub enum NotDone {
 }
 
 impl Outcome {
-    /// Returns the receipt if the transaction was done and not reversed.
+    /// Returns the result if the transaction was done and not reversed.
     pub fn done(self) -> Result<Success, NotDone> {
         match self {
             Outcome::Done(success) => Ok(success),
@@ -86,7 +86,7 @@ impl Outcome {
     }
 }
 
-/// The receipt of a transaction: its events and its position in the log.
+/// The result of a successful transaction: its events and its position in the log.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Success {
     /// The transaction's request id.
@@ -102,7 +102,7 @@ pub struct Success {
     pub events: Vec<pb::Event>,
 }
 
-/// The effect of a request for quota that was done. Only the first one lets the beneficiary pay.
+/// The effect of a successful request for quota. Only `InForce` lets the beneficiary pay.
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub enum Raise<'a> {
@@ -110,15 +110,15 @@ pub enum Raise<'a> {
     InForce(&'a pb::QuotaSet),
     /// The money is frozen, and waits until the beneficiary accepts the offer.
     Offered(&'a pb::OfferMade),
-    /// Nothing is frozen yet. The donor's province keeps the account in its own book, and funds or declines
-    /// the application. [`Client::application`](crate::Client::application) and the feed have its answer.
-    /// Over HTTP, this is the outcome `OUTCOME_PENDING`.
+    /// Nothing is frozen yet. The donor's account is externally held, and its province funds or declines the
+    /// application. [`Client::application`](crate::Client::application) and the feed have the answer. Over
+    /// HTTP, this is the outcome `OUTCOME_PENDING`.
     Applied(&'a pb::ApplicationMade),
 }
 
 impl Success {
     /// The effect of a request for quota or of a funding: a quota, an offer or an application. None for other
-    /// transactions, and for quota of the first wallet.
+    /// transactions, and for quota imported from the earlier wallet system (医保钱包 1.0).
     pub fn raise(&self) -> Option<Raise<'_>> {
         self.kinds().find_map(|kind| match kind {
             Kind::QuotaSet(event) => Some(Raise::InForce(event)),
@@ -184,7 +184,7 @@ impl Success {
         })
     }
 
-    /// What stands of a bill after a revision.
+    /// The state of a bill after a revision.
     pub fn bill_revised(&self) -> Option<&pb::BillRevised> {
         self.kinds().find_map(|kind| match kind {
             Kind::BillRevised(event) => Some(event),
@@ -242,7 +242,7 @@ pub struct Refused {
     pub first: Option<Box<Outcome>>,
     /// The log position ("INDEX-PLACE") at which the sender reversed this request, if it did.
     pub reversed_by: Option<String>,
-    /// The nearest request that would have been possible, or the records in its way. Only for some
+    /// The closest request that would have succeeded, or the records that blocked this one. Only for some
     /// reasons. Its `to_string` says "at most 300.00 yuan".
     pub hint: Option<Box<pb::Hint>>,
 }
@@ -311,7 +311,7 @@ pub(crate) enum ItemResult {
 
 /// Reads an encoded result, like [`from_proto`].
 pub(crate) fn decode(request: RequestId, bytes: &[u8]) -> Option<ItemResult> {
-    // Most results have one event, and a list that grows by itself allocates capacity for four.
+    // Most results have one event, and an empty `Vec` would grow to a capacity of four.
     let mut result = pb::Result { events: Vec::with_capacity(1), ..pb::Result::default() };
     prost::Message::merge(&mut result, bytes).ok()?;
     from_proto(request, result)

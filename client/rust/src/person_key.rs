@@ -4,7 +4,7 @@ use crate::connect::Client;
 use crate::error::Error;
 use proto::v1::Reason;
 
-/// What the ledger says about a key.
+/// Whether the ledger has recorded a pseudonymisation key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum KeyStatus {
     /// The ledger has its fingerprint.
@@ -18,7 +18,8 @@ pub enum KeyStatus {
 }
 
 impl Client {
-    /// Asks the ledger about the key with this fingerprint. A foreign one raises the alert of the node that answers.
+    /// Asks the ledger about the key with this fingerprint. A key that differs from the ledger's also raises
+    /// an alert on the node that answers.
     pub async fn key_status(&self, fingerprint: &str) -> Result<KeyStatus, Error> {
         let keys = match self.with_person_key(fingerprint).person_keys().await {
             Err(Error::Rejected { reason: Some(Reason::WrongPersonKey), .. }) => {

@@ -44,7 +44,6 @@ impl Client {
     }
 }
 
-/// Parses a proof or a continuation that a node has sent.
 fn parse_proof<T: FromStr<Err = Unreadable>>(text: &str) -> Result<T, Status> {
     text.parse().map_err(|error| Status::unknown(format!("the node's proof cannot be read: {error}")))
 }

@@ -19,11 +19,9 @@ use tonic::transport::Channel;
 
 /// The first delay after a failure.
 const MIN_BACKOFF: Duration = Duration::from_millis(10);
-/// The longest delay.
 const MAX_BACKOFF: Duration = Duration::from_secs(1);
 /// A node that has sent no byte for this long gets a liveness probe.
 const PROBE_AFTER: Duration = Duration::from_millis(500);
-/// The time that a node has to answer a liveness probe.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 /// The timeout of a probe is doubled at most this often.
 const MAX_PROBE_DOUBLINGS: u32 = 3;
@@ -213,7 +211,7 @@ impl Client {
                 return Err(RetryError { status, is_permanent: true, may_have_reached });
             }
 
-            // All nodes forward to one leader, so an overloaded node is left only at its second refusal.
+            // All nodes forward to one leader, so on overload, fail over only at the second refusal.
             let retry_after = status::pause_of(&status);
             if retry_after.is_none() || was_overloaded {
                 self.endpoints.prefer_next(slot);

@@ -14,8 +14,8 @@ impl Client {
         self.nodes.succession.replaced_addresses().await
     }
 
-    /// The address of a cluster that works although another address has a restored copy of it. Either may be the real one, so
-    /// the client uses neither.
+    /// The address of an original cluster that is still running, although another address has a restored copy
+    /// of it. Either may be the real one, so the client uses neither.
     pub async fn rival_address(&self) -> Option<String> {
         self.nodes.succession.rival_address().await
     }

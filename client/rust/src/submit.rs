@@ -1,4 +1,4 @@
-//! Submits transactions, one by one or in batches, and asks for their receipts.
+//! Submits transactions, one by one or in batches, and looks up their results.
 
 use crate::caller::Caller;
 use crate::connect::{Client, ConnectSettings};
@@ -247,7 +247,8 @@ impl Client {
     pub(crate) fn request<T>(&self, message: T, timeout: Duration) -> Request<T> {
         let mut request = self.metadata.add_to(with_timeout(message, timeout));
         if let Some(Caller::Person(person)) = &self.caller {
-            // The node must refuse a wrong id. Without one, the app would get the events of all persons.
+            // An invalid id is sent as `?`, so that the node refuses it. Omitting it would give the app the
+            // events of all persons.
             let person = person.parse().unwrap_or(tonic::metadata::MetadataValue::from_static("?"));
             request.metadata_mut().insert(proto::PERSON, person);
         }
@@ -255,7 +256,6 @@ impl Client {
     }
 }
 
-/// The result of a transaction that got no answer.
 fn outcome_without_response(request: RequestId, retry_error: RetryError) -> Result<Outcome, Error> {
     let error = Error::of(&retry_error.status);
     match error {

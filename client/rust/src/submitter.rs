@@ -33,11 +33,9 @@ use tonic_prost::ProstCodec;
 /// The maximum number of transactions in one message. In larger ones, callers would wait too long for one
 /// another.
 const MAX_STREAM_BATCH: usize = 1_000;
-/// The maximum number of batches in flight.
 const MAX_IN_FLIGHT_BATCHES: usize = 8;
 /// The default capacity of the queue. When it is full, callers get backpressure, and wait.
 const DEFAULT_QUEUE_CAPACITY: usize = 16 * MAX_STREAM_BATCH;
-/// The interval at which deadlines are checked.
 const DEADLINE_CHECK_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Submits transactions for many concurrent callers over one stream.
@@ -144,7 +142,6 @@ impl Job {
     }
 }
 
-/// The reason why a stream ended.
 enum StreamEnd {
     /// All callers are gone, and all transactions are answered.
     Finished,
@@ -272,7 +269,6 @@ impl Driver {
         }
     }
 
-    /// Sends the next batch of waiting transactions.
     fn send_batch(&mut self, sender: &mpsc::Sender<EncodedStreamBatch>) -> Result<(), Status> {
         let mut jobs = Vec::with_capacity(self.waiting.len().min(MAX_STREAM_BATCH));
         let mut transactions = Vec::with_capacity(jobs.capacity());
@@ -429,7 +425,6 @@ impl Driver {
     }
 }
 
-/// Opens a stream, and returns the node's cluster with it.
 async fn open_stream(
     client: &Client,
     target: &Target,
@@ -444,7 +439,6 @@ async fn open_stream(
     Ok((grpc.streaming(batches, path, codec).await?.into_inner(), cluster))
 }
 
-/// The next answer on an open stream.
 async fn next_response(
     responses: &mut Option<Streaming<EncodedStreamResults>>,
 ) -> Result<EncodedStreamResults, Status> {

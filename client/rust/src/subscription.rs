@@ -33,16 +33,16 @@ pub(crate) struct Subscription<M> {
     pub committed: u64,
     /// The indexes that a restore has rolled back, once a node has refused the stream for that reason.
     pub lost: Option<Range<u64>>,
-    /// False if a node that is down counts as lacking an index that another one lacks.
+    /// If false, a node that is down is assumed to lack an index that another node lacks.
     pub waits_for_all_nodes: bool,
     stream: Option<OpenStream<M>>,
     backoff: Backoff,
-    /// The nodes in a row that cannot send this stream: they lack the index, or their program is too old. Other
-    /// calls of the client change its preferred node, so one may be asked twice.
+    /// The nodes that could not serve this stream since its last progress: they lack the index, or their
+    /// program is too old. It is a set because other calls change the preferred node, so a node may be asked
+    /// twice.
     unable_nodes: BTreeSet<usize>,
 }
 
-/// An open stream, and the number of its node.
 #[derive(Debug)]
 struct OpenStream<M> {
     slot: usize,

@@ -13,8 +13,9 @@ use std::time::SystemTime;
 use tonic::Status;
 use tonic::metadata::MetadataValue;
 
-/// Follows the decisions about the transactions of the callers for which the certificate speaks. The nation
-/// and auditors get all. When a node fails, the watch continues at another node from the next index.
+/// Follows the decisions about the transactions of the callers that the certificate covers. The national
+/// agency and auditors get all decisions. When a node fails, the watch continues at another node from the
+/// next index.
 #[derive(Debug)]
 pub struct Watch {
     subscription: Subscription<pb::WatchResponse>,
@@ -22,7 +23,7 @@ pub struct Watch {
     transactions: bool,
     /// True if entries come with the signatures of the senders.
     seals: bool,
-    /// True if the decisions of other callers come, too, as far as they concern this client.
+    /// True if the watch includes other callers' decisions that concern this client.
     by_party: bool,
     /// The senders of the last entry that was returned.
     senders: Vec<pb::SenderRun>,

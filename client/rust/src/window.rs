@@ -39,8 +39,8 @@ impl Window {
         self.counts.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Waits until a message may be sent. One message always may. A retry skips the queue, because it has
-    /// already waited there.
+    /// Waits until a message may be sent. With nothing in flight, it always may. A retry skips the queue,
+    /// because it has already waited there.
     pub(crate) async fn acquire(&self, count: usize, is_retry: bool) -> Permit<'_> {
         let _queued = if is_retry { None } else { Some(self.queue.lock().await) };
         loop {

@@ -1,4 +1,4 @@
-//! One cell as it was read, with the traces that a spreadsheet has left in it.
+//! A raw cell, with the signs of how a spreadsheet may have altered it.
 
 use crate::remarks::strip_protection;
 use crate::text::to_half_width;
@@ -56,7 +56,8 @@ impl<'a> RawCell<'a> {
             || self.is_number() && text.len() > MAX_NUMBER_DIGITS
     }
 
-    /// The digits of a long number that a spreadsheet would have made zeros. None if the cell is protected from that.
+    /// The trailing digits of a long number that a spreadsheet would round to zeros. None if the cell is
+    /// protected from that.
     pub fn endangered_digits(self) -> Option<&'a str> {
         let text = self.text();
         let is_endangered = text.len() > MAX_NUMBER_DIGITS

@@ -11,7 +11,6 @@ use std::io::Read;
 pub const HEAD_BYTES: u64 = 64 << 10;
 /// The number of rows among which the header must lie.
 const MAX_HEAD_ROWS: usize = 50;
-/// The characters that may separate cells.
 const DELIMITERS: [u8; 3] = *b",\t;";
 const READ_BUFFER_BYTES: usize = 256 << 10;
 
@@ -28,7 +27,7 @@ pub struct Header {
     pub key: Vec<usize>,
     /// The positions of the key and of the required columns.
     pub needed: Vec<usize>,
-    /// The rows of the file that it takes, by which a repetition is known.
+    /// The one or two raw rows of the header, for recognising repeated headings.
     rows: [StringRecord; 2],
 }
 
@@ -85,7 +84,7 @@ impl Header {
         self.rows.iter().any(|row| row.get(position).is_some_and(|cell| RawCell::new(cell).text() == text))
     }
 
-    /// Fails if two columns have the same thing.
+    /// Fails if two headings map to the same column.
     pub fn check_unique(&self) -> Result<(), String> {
         for (column, position) in &self.columns {
             if let Some(first) = self.position(column.en).filter(|first| first != position) {
@@ -163,7 +162,6 @@ pub fn csv_reader<T: Read>(text: T, delimiter: u8) -> csv::Reader<T> {
         .from_reader(text)
 }
 
-/// The search for the header with one delimiter.
 struct HeaderSearch<'a> {
     /// The first rows of the text.
     rows: Vec<StringRecord>,
@@ -211,8 +209,8 @@ impl HeaderSearch<'_> {
         Ok(Header { delimiter: self.delimiter, records: row + 1, headings, columns, key, needed, rows })
     }
 
-    /// The headings of two rows. An upper heading counts where the lower row is empty, unless the lower row has a column
-    /// with the same name. It also counts if it names a column together with a lower one, as 共济人 above 证件号码.
+    /// Merges two header rows. An upper heading is used where the lower row is empty, unless the lower row
+    /// already has that column. The two are joined if they name a column together, as 共济人 above 证件号码.
     fn join(&self, upper: &StringRecord, lower: &StringRecord) -> Vec<String> {
         let mut group = "";
         let heading = |position: usize| {
@@ -253,7 +251,7 @@ fn may_be_upper_row(row: &StringRecord) -> bool {
     cells.len() > 1 && !cells.iter().any(is_label)
 }
 
-/// Lists the first of each list of names for people. Those who read Chinese may have seen only the Chinese headings.
+/// Lists the first name of each `wanted` group for a message. Chinese readers also get the Chinese heading.
 fn describe_columns(kind: &Kind<'_>, wanted: &[&[&str]]) -> String {
     let describe = |names: &&[&str]| match kind.columns.iter().find(|column| column.en == names[0]) {
         Some(column) if is_chinese() && !column.zh.is_empty() => format!("{}（{}）", column.zh, column.en),

@@ -5,25 +5,26 @@ use crate::text::{english_part, is_blank};
 use std::collections::HashMap;
 use std::iter::once;
 
-/// A kind of table. In each list of names, the first column that a file has counts.
+/// A table's schema. Each inner list has alternative columns, of which the first present is used.
 #[derive(Clone, Copy, Debug)]
 pub struct Kind<'a> {
     /// The columns that are read.
     pub columns: &'a [Column],
     /// The parts of the key, which tell the rows apart. A file must have a column for each.
     pub key: &'a [&'a [&'a str]],
-    /// What else a file must have a column for.
+    /// The other columns that a file must have.
     pub required: &'a [&'a [&'a str]],
-    /// True if a key has several rows by nature, which are weighed together. Otherwise, they must agree.
+    /// True if several rows may share a key, and are evaluated together. Otherwise, such rows must agree.
     pub has_several_rows: bool,
-    /// True if a void row says something, and is read. Otherwise, it is skipped.
+    /// True if void rows are read. Otherwise, they are skipped.
     pub reads_void_rows: bool,
-    /// Columns, each with the words by which a row yields to another one of its key, as a void row does.
+    /// Columns, each with the values that give a row lower precedence than another row with the same key, as
+    /// for a void row.
     pub yields_with: &'a [(&'a str, &'a [&'a str])],
 }
 
 impl Kind<'_> {
-    /// What a declaration need not say.
+    /// The defaults for a declaration.
     pub const PLAIN: Kind<'static> = Kind {
         columns: &[],
         key: &[],
@@ -70,7 +71,7 @@ pub struct Column {
     pub width: u8,
     /// Other headings that it may have.
     pub aliases: &'static [&'static str],
-    /// The words that give away an unknown heading for the same thing.
+    /// Words which suggest that an unknown heading means this column.
     pub clues: &'static [&'static str],
 }
 
@@ -98,8 +99,8 @@ impl Column {
     }
 }
 
-/// Other words for the two parties of a binding, with which headings begin, and for the parts of an identity document,
-/// with which they end. Each comes before the usual word.
+/// Pairs of a synonym and its standard word: for the two parties of a binding, which start a heading, and for
+/// the parts of an identity document, which end it.
 const SYNONYMS: &[(&str, &str)] = &[
     ("被授权人", "被共济人"),
     ("授权人", "共济人"),
@@ -142,7 +143,7 @@ fn without_brackets(heading: &str) -> String {
     RawCell::new(heading).half_width().to_lowercase().split(['(', ')']).step_by(2).collect()
 }
 
-/// A heading without separators, and with the usual words.
+/// Removes a heading's separators, and replaces synonyms.
 fn usual_form(heading: &str) -> String {
     let mut heading = heading.replace(|character| is_blank(character) || "_-*".contains(character), "");
     for (other, usual) in SYNONYMS {

@@ -180,7 +180,7 @@ impl TableReader {
             let cell = self.cell_at(*position);
             let is_document =
                 self.column_at(*position).is_some_and(|column| column.kind == ColumnType::Document);
-            // A total may have the number of persons there, and a signature its day.
+            // In that column, a row of totals may have the number of persons, and a signature line its date.
             cell.resembles_id()
                 && !(is_document && cell.text().parse::<u32>().is_ok() && is_total(self.cell_at(0).text()))
                 && !(cell.text().len() <= "2026-10-03".len() && parse_day(cell.text()).is_some())
@@ -191,7 +191,8 @@ impl TableReader {
     fn is_remark(&self, cells: &[(usize, &str)]) -> Result<bool, String> {
         let header = self.header();
         let texts: Vec<&str> = cells.iter().map(|(_, text)| *text).collect();
-        // Words alone, such as the name of an office. In another column, they may be all that is left of a row.
+        // A lone text, such as the name of an office, is a note. In another column that is read, it may be an
+        // incomplete row.
         let stands_alone = matches!(cells, [(position, text)] if header.needed.len() > 1
             && (header.key.contains(position) || header.column_at(*position).is_none())
             && (is_words(text) || parse_day(text).is_some()));
@@ -286,7 +287,8 @@ impl TableReader {
         Ok(())
     }
 
-    /// Refuses a number that its owner may see as something else: `001234` for 1234, or `1.25万元` for 1.25.
+    /// Refuses a numeric cell that its number format may display differently: `001234` for 1234, or `1.25万元`
+    /// for 1.25.
     fn check_formats(&self) -> Result<(), String> {
         let formats = self.source.unseen_formats;
         for (column, position) in &self.header().columns {

@@ -35,7 +35,7 @@ fn is_chinese(character: char) -> bool {
     ('\u{4e00}'..='\u{9fff}').contains(&character)
 }
 
-/// Removes the characters that keep spreadsheets from changing a text: `="10-1"`, `'10-1`, spaces and tabs.
+/// Strips what people add to keep a spreadsheet from converting a text: `="10-1"`, `'10-1`, spaces and tabs.
 pub fn strip_protection(cell: &str) -> &str {
     let cell = cell.trim_matches(is_blank);
     let formula = cell.strip_prefix("=\"").and_then(|cell| cell.strip_suffix('"'));
@@ -47,8 +47,8 @@ fn normalize(text: &str) -> String {
     to_half_width(strip_protection(text)).replace(is_blank, "").to_lowercase()
 }
 
-/// True for the label of a total, such as `本页合计`, `合计：6人` or `合计 total`. A name or a remark that has such a word
-/// inside is none.
+/// True for the label of a total, such as `本页合计`, `合计：6人` or `合计 total`. False for a name or a remark that
+/// only contains such a word.
 pub fn is_total(cell: &str) -> bool {
     let cell = normalize(cell);
     let label = cell.split([':', '(']).next().unwrap_or_default();
@@ -68,11 +68,11 @@ pub fn is_count(cell: &str) -> bool {
 /// True if the filled cells of a row are a note or signatures: `注：退费为负数`, or `制表人：` `张三`. A row with an id or
 /// an amount is no note.
 pub fn is_note(cells: &[&str]) -> bool {
-    // Each further cell has words, or is the value of the label before it.
+    // Each later cell is Chinese text, or the value of the label before it.
     let is_remark = |pair: &[&str]| is_words(pair[1]) || pair[0].ends_with([':', '：']);
     match cells {
         [only] if is_row_count(only) => true,
-        // The client of a database underlines the headings.
+        // SQL clients print a row of dashes below the headings.
         [_, ..] if cells.iter().all(|cell| cell.len() > 1 && cell.bytes().all(|byte| byte == b'-')) => true,
         [first, ..] => has_note_label(first) && cells.windows(2).all(is_remark),
         [] => false,
@@ -87,7 +87,7 @@ pub fn is_remark_heading(heading: &str) -> bool {
         .any(|word| heading.contains(word))
 }
 
-/// True for the line with which the client of a database ends its output, such as `(3 rows)`.
+/// True for the row count that a SQL client prints last, such as `(3 rows)`.
 fn is_row_count(cell: &str) -> bool {
     let words = ["row", "rows", "row affected", "rows affected", "rows selected.", "行记录", "行受影响"];
     let parts = cell.trim_matches(['(', ')']).split_once(' ');
@@ -127,7 +127,7 @@ pub fn other_unit(text: &str) -> Option<&'static str> {
     }
 }
 
-/// The number of places at which a unit is part of an amount or of a bound.
+/// Counts how often `unit` occurs in an amount (`5万元`) or a threshold (`万元以上`).
 fn count_amounts(text: &str, unit: &str) -> usize {
     let is_numeral = |character: char| character.is_ascii_digit() || NUMERALS.contains(character);
     let is_amount = |offset: usize| {

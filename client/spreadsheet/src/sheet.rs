@@ -98,7 +98,7 @@ impl<W: Write> CsvWriter<W> {
     pub fn write_row(&mut self, cells: &[Cell]) -> io::Result<()> {
         for (column, cell) in self.columns.iter().zip(cells) {
             match cell {
-                // A spreadsheet would run it otherwise.
+                // The tab keeps it from being run as a formula.
                 Cell::Text(text)
                     if column.kind == ColumnType::Typed && text.starts_with(['=', '+', '-', '@']) =>
                 {

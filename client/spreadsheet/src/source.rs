@@ -10,7 +10,7 @@ use encoding_rs::{Encoding, UTF_8};
 
 /// A table whose header was found. All passes over its rows share it.
 pub struct Source {
-    /// The file, or the csv that was made of its sheet.
+    /// The file itself, or for a workbook its sheet converted to csv.
     csv: Input,
     encoding: &'static Encoding,
     pub header: Header,
@@ -53,7 +53,7 @@ impl Source {
         })
     }
 
-    /// The csv from its first line on.
+    /// A reader that decodes the csv from its first line.
     pub fn text(&self) -> TextReader<Input> {
         TextReader::new(self.csv.clone(), self.encoding)
     }
@@ -78,7 +78,7 @@ fn check_whole(workbook: &mut Workbook, table: usize, header: &Header) -> Result
     Ok(())
 }
 
-/// True if a text or a visible sheet has the header of a kind, even if its table is refused.
+/// True if the text or a visible sheet has `kind`'s header, even if its table is invalid.
 pub fn has_header(input: &Input, kind: &Kind<'_>) -> Result<bool, String> {
     let Some(mut workbook) = Workbook::open(input)? else { return Ok(Source::of_text(input, kind).is_ok()) };
     for number in 0..workbook.tabs.len() {

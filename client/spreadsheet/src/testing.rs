@@ -9,7 +9,7 @@ use rust_xlsxwriter::{ExcelDateTime, Format, Workbook};
 use std::fs;
 use std::path::Path;
 
-/// A file, and the way in which it was saved.
+/// A sample file, saved in one particular way.
 struct Variant {
     description: &'static str,
     bytes: Vec<u8>,
@@ -39,12 +39,12 @@ pub fn assert_golden(file: &Path, actual: &str) {
     assert_eq!(actual, expected, "{} has changed: UPDATE_GOLDENFILES=1 writes it again", file.display());
 }
 
-/// Reads a sample text in all ways. `read` returns everything that it has understood.
+/// Checks `read`, which returns all that it has parsed, on all variants of a text.
 pub fn check_text(input: &str, sample: &str, read: &dyn Fn(&[u8]) -> Result<String, String>) {
     check(input, sample.as_bytes(), text_variants(sample), read);
 }
 
-/// Reads a sample table in all ways.
+/// Checks `read` on all variants of a table.
 pub fn check_table(input: &str, sample: &str, read: &dyn Fn(&[u8]) -> Result<String, String>) {
     let mut variants = text_variants(sample);
     let mut reader = csv::ReaderBuilder::new().has_headers(false).from_reader(sample.as_bytes());
@@ -74,7 +74,7 @@ fn check(input: &str, sample: &[u8], variants: Vec<Variant>, read: &dyn Fn(&[u8]
     assert!(failures.is_empty(), "{input} is {expected}\n{}", failures.join("\n"));
 }
 
-/// The ways in which any text is saved.
+/// The text in various encodings and line-end styles.
 fn text_variants(text: &str) -> Vec<Variant> {
     let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n");
     let marked = format!("\u{feff}{text}");
@@ -141,7 +141,7 @@ impl Table {
         )
     }
 
-    /// The cells in other places.
+    /// Variants with the same values in other layouts.
     fn layouts(&self) -> Vec<Variant> {
         let text = self.text(",");
         let headings = self.text(",").lines().next().unwrap_or_default().to_owned();
@@ -172,7 +172,7 @@ impl Table {
         ]
     }
 
-    /// The values in other forms.
+    /// Variants with the values formatted differently.
     fn values(&self) -> Vec<Variant> {
         let full_width = |letter: char| match letter {
             '0'..='9' | '-' | '.' => char::from_u32(u32::from(letter) + 0xfee0).unwrap_or(letter),
@@ -228,7 +228,7 @@ impl Table {
         ]
     }
 
-    /// A workbook with a second sheet. `change` is for the amounts.
+    /// The table as a workbook, behind an unrelated first sheet. `change` is applied to the amounts.
     fn workbook(&self, rows_above: u32, change: &dyn Fn(&str) -> String, types: CellTypes) -> Vec<u8> {
         let typed = types == CellTypes::Native;
         let mut book = Workbook::new();
@@ -257,7 +257,7 @@ impl Table {
         book.save_to_buffer().expect("a workbook")
     }
 
-    /// Mistakes after which nobody can say what was meant.
+    /// Broken variants, which a reader may refuse.
     fn mistakes(&self) -> Vec<Variant> {
         let text = self.text(",");
         let (headings, below) = text.split_once('\n').unwrap_or_default();

@@ -8,10 +8,10 @@ use jiff::fmt::temporal::Pieces;
 use jiff::tz::{self, Offset};
 pub use program::text::{TextReader, detect_encoding, is_blank, read_to_string, to_half_width};
 
-/// The offset of the times that have none.
+/// The UTC offset assumed for times that state none.
 pub const BEIJING: Offset = tz::offset(8);
 
-/// The English part of a text, in lower case. It follows the Chinese part and a space.
+/// The English part of a bilingual text such as `合计 total`, in lower case.
 pub fn english_part(text: &str) -> String {
     let english = match text.rsplit_once(|character: char| !character.is_ascii()) {
         None => text,
@@ -58,7 +58,7 @@ pub fn parse_day(text: &str) -> Option<String> {
     Some(Date::new(year, month.digits.parse().ok()?, day.digits.parse().ok()?).ok()?.to_string())
 }
 
-/// Parses a day as databases write it, too: with a time, or as `20250301` or `20250301093000`.
+/// Like `parse_day`, but also accepts database formats: with a time, `20250301` or `20250301093000`.
 pub fn parse_exported_day(text: &str) -> Option<String> {
     let date = text.split([' ', 'T']).next().unwrap_or_default();
     if matches!(date.len(), 8 | 14) && date.bytes().all(|byte| byte.is_ascii_digit()) {

@@ -1,7 +1,8 @@
-//! Reads the values in the cells of the current row. Characters that a spreadsheet puts around ids and amounts are removed,
-//! and any other change is refused.
+//! Reads the values in the cells of the current row. Characters that a spreadsheet puts around ids and
+//! amounts are stripped. A value that it has altered in any other way is refused.
 //!
-//! An error names the line and the column. It never repeats the cell, which may have a name or an identity number.
+//! An error names the line and the column. It never quotes the cell, which may hold a name or an identity
+//! number.
 
 use crate::cell::RawCell;
 use crate::kind::{Column, ColumnType};
@@ -19,7 +20,7 @@ const YES_OR_NO: &[(bool, &[&str])] = &[
 ];
 
 impl TableReader {
-    /// A cell as it was read. It is empty without such a column, and beyond the end of a short row.
+    /// The unprocessed cell in column `name`. It is empty if the column is missing or the row ends before it.
     pub fn raw(&self, name: &str) -> RawCell<'_> {
         RawCell::new(
             self.header().position(name).and_then(|position| self.row().get(position)).unwrap_or_default(),
@@ -65,20 +66,20 @@ impl TableReader {
         if self.cell(name)?.is_empty() { Ok(None) } else { read(name).map(Some) }
     }
 
-    /// An id that somebody else has given, such as the number of a bill.
+    /// An externally assigned id, such as the number of a bill.
     ///
     /// # Errors
-    /// A spreadsheet has made a date of it, or has rounded it.
+    /// A spreadsheet has converted it to a date, or has rounded it.
     pub fn id(&self, name: &str) -> Result<Cow<'_, str>, String> {
         self.cell(name)?;
         if self.raw(name).is_mangled() { Err(self.converted_error(name)) } else { Ok(self.text(name)) }
     }
 
-    /// A text that somebody has typed into a cell, such as a case number.
+    /// Free text, such as a case number.
     ///
     /// # Errors
-    /// A spreadsheet has made a number or a date of it. Nobody can say what was typed: leading zeros are lost, and
-    /// `12-3` is a day in December.
+    /// A spreadsheet has converted it to a number or a date. The original cannot be recovered: leading zeros
+    /// are lost, and `12-3` becomes a day in December.
     pub fn typed_text(&self, name: &str) -> Result<String, String> {
         if self.raw(name).is_number() {
             Err(self.converted_error(name))
@@ -98,12 +99,12 @@ impl TableReader {
     pub fn fen(&self, name: &str) -> Result<i128, String> {
         let position =
             self.header().position(name).ok_or_else(|| tr!("there is no column {name:?}", name))?;
-        // The rows of a sheet end with their last filled cell.
+        // Only a short csv row is an error: workbook rows omit their trailing empty cells.
         if position >= self.row().len() && self.sheet().is_none() && self.header().needed.contains(&position)
         {
             return Err(tr!("line {line} ends before column {heading:?}", self.line(), self.heading(name)));
         }
-        // The amount may be meant once, or for each row.
+        // A merged cell is ambiguous: its amount may apply once, or to each row.
         if self.raw(name).is_merged() {
             return Err(self.cell_error(
                 name,

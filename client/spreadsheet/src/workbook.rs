@@ -25,19 +25,19 @@ const ZIP_MAGIC: &[u8] = b"PK\x03\x04";
 const OLE_MAGIC: &[u8] = b"\xd0\xcf\x11\xe0";
 /// The largest csv of a sheet, which is written to a temporary file.
 const MAX_CSV_BYTES: u64 = 512 << 20;
-/// The rows of a sheet in xls. A spreadsheet drops the others when it saves one.
+/// The row limit of an xls sheet. A spreadsheet drops further rows when it saves as xls.
 const XLS_ROWS: u32 = 1 << 16;
 
 /// The marker before a cell that the workbook holds as a number.
 pub const NUMBER_MARKER: char = '\u{1}';
 /// The marker before a cell that the workbook holds as a date.
 pub const DATE_MARKER: char = '\u{2}';
-/// The marker after a cell that several rows share. Each of them has its text.
+/// The marker after a cell that is merged across several rows. Its text is repeated in each row.
 pub const MERGED_MARKER: char = '\u{3}';
 /// The text of a formula without a result.
 pub const UNCALCULATED: &str = "#N/A";
 
-/// A sheet as its tab shows it.
+/// The name and visibility of a sheet.
 #[derive(Clone, Debug)]
 pub(crate) struct Tab {
     pub name: String,
@@ -52,7 +52,7 @@ pub(crate) struct Workbook {
 }
 
 impl Workbook {
-    /// None if the file is no workbook.
+    /// Opens a workbook. None if the file is not a workbook.
     ///
     /// # Errors
     /// The file is damaged, is too large, or has a password.
@@ -136,7 +136,8 @@ impl Workbook {
     }
 }
 
-/// The cells of an xlsx file. Only that format shows its number formats, and can be read without holding all cells.
+/// Streams the cells of an xlsx sheet. Only for xlsx can calamine stream cells and report their number
+/// formats.
 fn streamed_cells<'a>(
     xlsx: &'a mut Xlsx<BufReader<File>>,
     name: &str,
@@ -207,7 +208,7 @@ fn write_loaded(
     let cells = positions.map(|(row, column)| {
         let text = values.get_value((row, column)).map(|value| display_cell(value, NumberFormat::Plain));
         let has_formula = formulas.get_value((row, column)).is_some_and(|formula| !formula.is_empty());
-        // These formats store an empty text as they store a missing result.
+        // xls and ods store an empty result like a missing one, so both count as missing.
         let text =
             text.filter(|text| !text.is_empty()).or_else(|| has_formula.then(|| UNCALCULATED.to_owned()));
         Ok(TextCell { row, column, text: text.unwrap_or_default() })

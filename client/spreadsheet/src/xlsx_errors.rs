@@ -39,7 +39,7 @@ fn to_io_error(error: anyhow::Error) -> io::Error {
     }
 }
 
-/// The error of the operating system in the message of a panic.
+/// Extracts the OS error from a panic message.
 fn os_error_in(message: &str) -> Option<io::Error> {
     let (_, details) = message.split_once("Os { code: ")?;
     let (code, _) = details.split_once(',')?;

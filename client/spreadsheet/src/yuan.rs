@@ -7,7 +7,7 @@ use crate::text::to_half_width;
 /// LibreOffice may round the last one when it prints. So larger amounts are written as text.
 pub const MAX_NUMERIC_FEN: i128 = 99_999_999_999_999;
 
-/// Writes an amount in fen, which may be negative.
+/// Formats fen, which may be negative, as yuan: `-1234.50`.
 pub fn text(fen: i128) -> String {
     proto::amount::format_signed(fen)
 }
@@ -30,7 +30,7 @@ pub fn format_grouped(fen: i128) -> String {
     out + decimals
 }
 
-/// The amount in capitals, as Chinese forms have it (大写金额): `人民币壹仟贰佰叁拾肆元伍角整`.
+/// The amount in Chinese financial numerals (大写金额): `人民币壹仟贰佰叁拾肆元伍角整`.
 pub fn format_capitals(fen: i128) -> String {
     let sign = if fen < 0 { "负" } else { "" };
     let yuan = fen.unsigned_abs() / 100;
@@ -53,7 +53,7 @@ pub fn format_capitals(fen: i128) -> String {
 
 const CAPITAL_DIGITS: [&str; 10] = ["零", "壹", "贰", "叁", "肆", "伍", "陆", "柒", "捌", "玖"];
 
-/// A whole number in capitals. Everything above 亿 is counted in 亿 again.
+/// A whole number in financial numerals. 亿 is the largest unit, and repeats as needed.
 fn capital_numeral(number: u128) -> String {
     const UNITS: [(u128, &str); 5] =
         [(100_000_000, "亿"), (10_000, "万"), (1_000, "仟"), (100, "佰"), (10, "拾")];

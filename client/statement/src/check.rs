@@ -21,7 +21,7 @@ pub const CHECK: &[Column] = &[
 /// One line of the page.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CheckItem {
-    /// Its subject, in both languages.
+    /// The label, in Chinese and English.
     pub name: &'static str,
     /// The value that was found.
     pub found: String,
@@ -215,7 +215,7 @@ fn closing_items(closed: &ClosedMonth, pairs: &[AreaPair]) -> [CheckItem; 2] {
     ]
 }
 
-/// The obligations of all provinces, compared with those at the close.
+/// Compares all provinces' obligations with those at the month's close.
 fn digest_items(closed: &ClosedMonth) -> [CheckItem; 2] {
     [
         CheckItem::compared(

@@ -1,4 +1,4 @@
-//! The columns of the pages of a statement that are read back.
+//! The columns of those statement pages that this crate also parses.
 
 use spreadsheet::sheet::{Column, ColumnType, column};
 
@@ -29,7 +29,7 @@ pub const DETAILS: &[Column] = &[
     column("未代付的亲属", "relatives who did not pay", ColumnType::Words, 30),
 ];
 
-/// The headings of a statement's page of pairs.
+/// The headings of the summary page.
 pub const SUMMARY: &[Column] = &[
     column("月份", "month", ColumnType::Id, 10),
     column("省份", "province", ColumnType::Id, 6),
@@ -65,7 +65,8 @@ pub const SUMMARY: &[Column] = &[
     column("异议内容", "reasons of disputes", ColumnType::Remarks, 30),
 ];
 
-/// The columns of a statement's sheet of clearing lines. New ones go to the end, because programs count them.
+/// The columns of the sheet of clearing lines. Append new columns at the end, because programs find them by
+/// position.
 pub const LINES: &[Column] = &[
     column("方向", "direction", ColumnType::Words, 10),
     column("付方地区", "payer place", ColumnType::Words, 13),

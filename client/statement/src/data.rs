@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use wire::{area_from_proto, format_day, format_month};
 
-/// The province whose statement it is, or one of its areas.
+/// The province or area that a statement is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Owner {
     pub province: Province,
@@ -38,7 +38,7 @@ impl Owner {
         Some(Owner { province: wire::province_from_proto("", code.get(..2)?).ok()?, area })
     }
 
-    /// True for the area itself, or for an area of the province.
+    /// True if `area` is the owner, or lies in the province that is the owner.
     pub fn contains(self, area: Area) -> bool {
         self.area.map_or(area.province() == self.province, |own| own == area)
     }
@@ -75,13 +75,13 @@ pub struct StatementData {
     /// True if everything was read at one log index. Otherwise, the sums of an open month cannot be compared with its
     /// movements.
     pub is_consistent: bool,
-    /// The position of the province, as the ledger reports it.
+    /// The province's total payable and receivable, as the ledger reports them.
     pub position: CrossBorder,
-    /// False if the nodes are too old to list the money inside an area, which the page of payees needs.
+    /// False if the nodes are too old to list movements within one area, which the payees page needs.
     pub has_local_movements: bool,
 }
 
-/// The first and the last of some log indexes or transactions.
+/// An inclusive range of log indexes or transactions.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Span<T> {
     pub first: T,
@@ -94,7 +94,7 @@ impl<T: Copy + Ord> Span<T> {
         Span { first: value, last: value }
     }
 
-    /// The smallest span with this one and a value.
+    /// This span, extended to include `value`.
     pub fn including(self, value: T) -> Span<T> {
         Span { first: self.first.min(value), last: self.last.max(value) }
     }
@@ -111,7 +111,7 @@ pub struct StateDigest {
     pub index: u64,
 }
 
-/// The sums that an owner and everybody across its border owe each other, in fen.
+/// The owner's total payable to and receivable from all areas outside it, in fen.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct CrossBorder {
     pub payable: i128,
@@ -197,7 +197,8 @@ pub struct ClearingLine {
     pub advanced: i128,
     /// The amount that the payer has paid.
     pub paid: i128,
-    /// The amount that the payer's province wants to take back. It counts as paid until the payee's confirms that.
+    /// The part of `paid` that the payer's province has asked to take back. It counts as paid until the
+    /// payee's province confirms.
     pub recall: i128,
     pub disputes: u64,
 }
@@ -234,7 +235,7 @@ impl ClearingLine {
         (advanced - paid).max(0)
     }
 
-    /// The part of the outstanding amount that the payee has from the fund already.
+    /// The outstanding amount that the fund has advanced, and must get back.
     pub fn due_to_fund(&self) -> i128 {
         ClearingLine::unreturned_advance(self.advanced, self.paid)
     }

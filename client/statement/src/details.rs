@@ -31,8 +31,8 @@ pub fn printed_first() -> Vec<Column> {
     columns
 }
 
-/// The row of a movement. Its name is the transaction and the position within it, which is the same
-/// in every province's statement.
+/// The row of a movement. Its id, the transaction plus the movement's number within it, is the same in every
+/// province's statement.
 pub fn row(data: &StatementData, movement: &Movement) -> Vec<Cell> {
     let LocalTime { day, time } = LocalTime::of(movement.at);
     let id = |position: Option<Position>| position.map_or(Cell::Blank, |position| text(position.to_string()));

@@ -25,7 +25,8 @@ pub struct Form {
     /// The columns and the rows.
     pub sheet: Sheet,
     pub totals: Vec<Vec<Cell>>,
-    /// Lines below the totals, such as the totals in capitals. A sheet with notes is signed below them.
+    /// Lines below the totals, such as the totals in words. A sheet with notes also gets signature lines
+    /// below them.
     pub notes: Vec<String>,
     /// A sentence above the headings.
     pub hint: &'static str,
@@ -45,7 +46,7 @@ pub struct ColumnGroup {
 }
 
 impl Form {
-    /// A sheet with nothing but its rows.
+    /// A form without totals, notes or marks.
     pub fn new(title: &'static str, sheet: Sheet) -> Form {
         Form {
             title,
@@ -78,7 +79,7 @@ impl Form {
 /// The width that a column needs beyond its amount, in digits: for a margin at each side, and for bold type.
 const MARGIN_DIGITS: usize = 3;
 
-/// The columns of the first sheet. [`GROUPS`] stand above them.
+/// The columns of the cover sheet. [`GROUPS`] has the headings above them.
 const COVER: &[Column] = &[
     column("对方省份", "their province", ColumnType::Words, 22),
     column("金额", "payable", ColumnType::Money, 15),
@@ -145,7 +146,7 @@ fn cover_row(data: &StatementData, name: String, pairs: &[&AreaPair], counting: 
     ]
 }
 
-/// The notes below the first sheet: the totals in capitals, and for a closed month whom to pay.
+/// The notes below the cover sheet: the totals in words, and for a closed month whom to pay.
 fn cover_notes(data: &StatementData, across: &[&AreaPair]) -> Vec<String> {
     let payable = total(across, Counting::OwnDirection, Direction::Payable, |side| side.amount);
     let receivable = total(across, Counting::OwnDirection, Direction::Receivable, |side| side.amount);
@@ -177,7 +178,8 @@ fn cover_notes(data: &StatementData, across: &[&AreaPair]) -> Vec<String> {
     notes
 }
 
-/// The note on recalls that wait for the payee, if there are any. The signed figures still count them as paid.
+/// The note on payment recalls that the payee has not confirmed, if any. The statement still counts them as
+/// paid.
 fn recall_note(lines: &[ClearingLine]) -> Option<String> {
     let fen: i128 = lines.iter().map(|line| line.recall).sum();
     let amount = yuan::format_grouped(fen);
@@ -186,7 +188,6 @@ fn recall_note(lines: &[ClearingLine]) -> Option<String> {
     })
 }
 
-/// The columns of the sheet of pairs.
 const PAIRS: &[Column] = &[
     column("本方地区", "our place", ColumnType::Words, 14),
     column("对方地区", "their place", ColumnType::Words, 20),
@@ -241,7 +242,7 @@ fn pair_sums(pairs: &[&AreaPair]) -> Vec<Cell> {
     cells
 }
 
-/// The clearing lines of each direction that has any.
+/// The clearing lines, grouped by direction.
 fn lines_by_direction(data: &StatementData, pairs: &[AreaPair]) -> BTreeMap<Direction, Vec<ClearingLine>> {
     let mut groups: BTreeMap<Direction, Vec<ClearingLine>> = BTreeMap::new();
     for line in pairs.iter().flat_map(|pair| [pair.payable.line, pair.receivable.line]).flatten() {
@@ -254,12 +255,11 @@ fn sum(lines: &[ClearingLine], amount: impl Fn(&ClearingLine) -> i128) -> Cell {
     Cell::Money(lines.iter().map(amount).sum())
 }
 
-/// The name of the total of a direction.
 fn total_label(direction: Direction) -> Cell {
     text(format!("{}合计", words::chinese_part(direction.word())))
 }
 
-/// Builds the sheet of clearing lines, where people mark what they have done with each.
+/// Builds the sheet of clearing lines, where users mark each line as confirmed, disputed or paid.
 pub fn lines(data: &StatementData, pairs: &[AreaPair]) -> Form {
     let groups = lines_by_direction(data, pairs);
     let amounts = |lines: &[ClearingLine]| {
@@ -313,7 +313,8 @@ pub fn lines(data: &StatementData, pairs: &[AreaPair]) -> Form {
     }
 }
 
-/// Builds the payment order. It has what both sides have confirmed, by province, and one mark for all their lines.
+/// Builds the payment order: the amounts that both sides have confirmed, with one row and one mark per
+/// province and direction.
 pub fn order(data: &StatementData, pairs: &[AreaPair]) -> Form {
     let groups = lines_by_direction(data, pairs);
     let due = |lines: &[ClearingLine], amount: fn(&ClearingLine) -> i128| -> i128 {
@@ -326,7 +327,7 @@ pub fn order(data: &StatementData, pairs: &[AreaPair]) -> Form {
             sum(lines, |line| line.paid),
         ];
         cells.push(sum(lines, |line| if line.is_confirmed() { 0 } else { line.outstanding() }));
-        // Nobody shall take a receivable for an order to pay.
+        // Leave these cells blank for receivables, so that nobody pays one by mistake.
         let pays = direction != Direction::Receivable;
         let parts = [ClearingLine::due_to_payee, ClearingLine::due_to_fund].map(|amount| due(lines, amount));
         cells.extend(parts.map(|fen| if pays { Cell::Money(fen) } else { Cell::Blank }));
@@ -369,12 +370,12 @@ pub fn order(data: &StatementData, pairs: &[AreaPair]) -> Form {
     }
 }
 
-/// Builds the sheet of checks from their page.
+/// Turns the check page into a printable form.
 pub fn check(page: Sheet) -> Form {
     Form::new("跨省共济清算核对表", Sheet { name: "核对", ..page })
 }
 
-/// The month and the province, which every row has for programs.
+/// The month and province cells, by which programs identify a row's statement.
 fn identity_cells(data: &StatementData) -> [Cell; 2] {
     [text(data.month_label()), text(data.owner.province.to_string())]
 }

@@ -76,11 +76,11 @@ pub struct StatementWriter {
 #[derive(Clone, Debug)]
 pub struct Report {
     pub files: Vec<WrittenFile>,
-    /// The files that somebody had changed, and that were therefore not replaced.
+    /// Existing files that somebody had edited, which were renamed instead of overwritten.
     pub moved_aside: Vec<MovedFile>,
     /// The values and comparisons of the check page.
     pub items: Vec<CheckItem>,
-    /// The payables and receivables across the border, according to the pages.
+    /// The total payable to and receivable from areas outside the owner, summed from the pages.
     pub across: CrossBorder,
     /// The amounts between areas of the province itself, in fen.
     pub inside: i128,
@@ -157,7 +157,7 @@ impl StatementWriter {
         let mut workbook = write_workbook(&dir, &data, &pairs, payees_form, check_sheet, detail_rows)?;
         files.push(workbook.finish()?);
 
-        // Programs may find a file by its place in the list, so the newest kind comes last.
+        // Programs may find a file by its position in the list, so the payees file goes last.
         files.sort_by_key(|file| payees.as_ref().is_some_and(|payees| payees.name == file.name));
         let manifest = format!(".{}.sha256", data.file_stem());
         let drafts = payees.into_iter().chain([summary, provinces, check, details, workbook]).collect();
@@ -191,7 +191,6 @@ pub fn write_order(data: &StatementData, dir: &Path) -> Result<String, CliError>
     Ok(name)
 }
 
-/// Writes a small page as a csv file.
 fn write_csv(dir: &Path, data: &StatementData, sheet: &Sheet) -> Result<Draft, CliError> {
     let mut draft = Draft::create(dir, format!("{}-{}.csv", data.file_stem(), sheet.name))?;
     sheet.write_csv(&mut draft).map_err(|error| draft.write_error(&error))?;

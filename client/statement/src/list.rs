@@ -1,4 +1,4 @@
-//! Writes any list as the details of a statement are written: row by row, as a workbook or as a csv file.
+//! Streams any list, row by row, to a workbook or csv file in the style of a statement's details.
 
 use crate::forms::Form;
 use crate::workbook;
@@ -13,7 +13,7 @@ use std::path::Path;
 /// The most rows of a list in a workbook.
 pub const MAX_ROWS: u64 = workbook::MAX_DETAIL_ROWS;
 
-/// All of a list but its rows. Only a workbook has the title and the subject.
+/// The title, subject and columns of a list. A csv file shows only the columns.
 pub struct List {
     pub title: &'static str,
     pub subject: String,
@@ -21,7 +21,7 @@ pub struct List {
 }
 
 impl List {
-    /// Writes a workbook. Its rows wait in a temporary file beside it.
+    /// Writes a workbook. The rows are buffered in a temporary file in the same folder.
     ///
     /// # Errors
     /// The file cannot be written.

@@ -20,7 +20,7 @@ pub const LINES_SHEET: &str = "清算";
 /// The name of the payment order.
 pub const ORDER_SHEET: &str = "付款单";
 
-/// It has no key, so that a mark beside a total is seen.
+/// Has no key column, so that a mark in a total row is detected too.
 const LINES_KIND: Kind<'_> = Kind {
     columns: LINES,
     required: &[&["mark"], &["number"], &["payer"], &["payee"], &["line"], &["outstanding"]],
@@ -90,7 +90,7 @@ pub struct MarkedLine {
     /// The outstanding amount in fen.
     pub outstanding: i128,
     pub mark: Mark,
-    /// The amount in fen that was paid now. Zero for other marks.
+    /// The amount in fen that this mark pays. Zero unless the mark is a payment.
     pub paid: i128,
     /// The case number of a dispute, or the bank's reference of a payment.
     pub number: String,
@@ -108,8 +108,8 @@ pub struct MarkedLines {
 }
 
 impl MarkedLines {
-    /// The code of these marks: `7f3a-91c2-55d0-9e1b`. It changes with every mark, amount and
-    /// number, but not with the order of the rows.
+    /// A short hash of these marks: `7f3a-91c2-55d0-9e1b`. It changes with every mark, amount and number, but
+    /// not with the order of the rows.
     pub fn code(&self) -> String {
         let mut lines: Vec<String> = self.lines.iter().map(MarkedLine::content).collect();
         lines.sort_unstable();
@@ -139,7 +139,6 @@ pub fn read(path: &Path) -> Result<MarkedLines, CliError> {
     })
 }
 
-/// Reads both sheets with marks.
 fn read_lines(input: &Input) -> Result<MarkedLines, String> {
     let in_order_sheet = |why: String| tr!("sheet {ORDER_SHEET}: {why}", ORDER_SHEET, why);
     let mut orders = orders::read(input).map_err(in_order_sheet)?;
@@ -195,7 +194,6 @@ fn read_line(reader: &TableReader, orders: &mut [orders::Order]) -> Result<Optio
     Ok(Some(MarkedLine { row, payer, payee, amount, outstanding, mark, paid, number }))
 }
 
-/// The mark of the current row, with its number.
 fn read_mark(reader: &TableReader) -> Result<Option<MarkEntry>, String> {
     let row = reader.line();
     let number = reader.typed_text("number")?;

@@ -28,14 +28,14 @@ const COLUMNS: [Column; 15] = [
     column("其中：撤回追回", "debt", ColumnType::Money, 16),
 ];
 
-/// The columns of the sheet that people pay by.
+/// The columns of the printed form, from which institutions are paid.
 const FORM_COLUMNS: [Column; 15] = {
     let mut columns = COLUMNS;
     move_warnings(&mut columns);
     columns
 };
 
-/// Puts the last three cells of a row right beside the amount that is due.
+/// Moves the last three cells of a row, which are warnings, next to the amount due.
 const fn move_warnings<T>(row: &mut [T]) {
     row.split_at_mut(6).1.rotate_right(3);
 }
@@ -56,7 +56,7 @@ struct Payee {
 struct Total {
     /// The number of payments and refunds. Each may have several movements.
     rows: u64,
-    /// The last transaction, and those of its payments that are counted.
+    /// The latest transaction, and its payments that `rows` has already counted.
     last: Option<(Position, BTreeSet<Option<PaymentId>>)>,
     aid: i128,
     /// The part from patients' own accounts that the ledger keeps.
@@ -68,7 +68,7 @@ struct Total {
     /// The recoveries among the refunds, and their case numbers.
     recovered: i128,
     cases: BTreeSet<String>,
-    /// What was recovered of the month's payments in later months, which deduct it.
+    /// The amount of this month's payments that was recovered in later months, and is deducted there.
     recovered_since: i128,
     /// The case number of the institution's suspension.
     suspension: Option<String>,
@@ -94,7 +94,8 @@ pub struct Payees {
     payments: Option<Span<Position>>,
 }
 
-/// An institution that should not simply be paid what the month says. Amounts are fen.
+/// An institution to review before paying it, because it is suspended or has later recoveries. Amounts are in
+/// fen.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Warning {
     pub institution: Institution,
@@ -104,7 +105,7 @@ pub struct Warning {
     pub suspension: Option<String>,
 }
 
-/// The money to move between areas and their institutions, in fen. One institution's debt lowers no other's claim.
+/// What areas must pay to and collect from their institutions, in fen. Different institutions are not netted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Dues {
     pub to_pay: i128,
@@ -112,7 +113,7 @@ pub struct Dues {
     pub to_collect: i128,
 }
 
-/// The cells from `rows` to `recovered`, for some payees together.
+/// The columns from `rows` to `recovered`, summed over `totals`.
 fn amounts<'a>(totals: impl Iterator<Item = &'a Total> + Clone) -> [Cell; 7] {
     let sum = |part: fn(&Total) -> i128| Cell::Money(totals.clone().map(part).sum());
     [
@@ -133,7 +134,8 @@ fn cases(total: &Total) -> Cell {
 }
 
 impl Payees {
-    /// Counts a movement to one of the owner's areas. Money that only follows an account has no payee.
+    /// Adds a movement to one of the owner's areas. Balances that move with a person's insurance have no
+    /// payee, and are skipped.
     pub fn add(&mut self, movement: &Movement) {
         let &Movement { kind, position, .. } = movement;
         if kind == MovementKind::Portability {
@@ -163,13 +165,14 @@ impl Payees {
         }
     }
 
-    /// Counts a movement of a later month, if it recovers a payment of this one, or reverses or withdraws that.
+    /// Adds a later month's movement if it recovers a payment of this month, or reverses or withdraws such a
+    /// recovery.
     pub(crate) fn add_later(&mut self, movement: &Movement) {
         let (Some(span), Some(PaymentId(payment))) = (self.payments, movement.payment) else { return };
         if movement.file.is_none() || span.including(payment) != span {
             return;
         }
-        // After a merger, the later month has the payment under another area.
+        // If areas have merged since, the later movement names a different area.
         let named = Payee::of(movement);
         let is_same =
             |payee: &&Payee| (payee.institution, payee.premium) == (named.institution, named.premium);
@@ -179,7 +182,7 @@ impl Payees {
         }
     }
 
-    /// Notes the case numbers of the suspended institutions, by their codes.
+    /// Records the case number of each suspension. The map's keys are institution codes.
     pub(crate) fn note_suspensions(&mut self, suspensions: &BTreeMap<String, String>) {
         for (payee, total) in &mut self.totals {
             total.suspension = payee.institution.and_then(|code| suspensions.get(code.as_str()).cloned());

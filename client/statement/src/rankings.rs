@@ -22,7 +22,7 @@ pub enum Ranking {
     Beneficiary,
     /// Donors.
     Donor,
-    /// The clerks who have bound the relations.
+    /// The clerks who created the relations.
     Clerk,
     /// Patients, by their bills after the day of their death.
     Deceased,
@@ -44,7 +44,7 @@ impl Ranking {
         format!("{self:?}").to_lowercase()
     }
 
-    /// The row for which some aid counts.
+    /// The row that `part` counts towards, if any.
     pub fn row_of(self, part: &AidPart) -> Option<&str> {
         let name = match self {
             Ranking::Growth | Ranking::Institution => &part.institution,
@@ -56,7 +56,8 @@ impl Ranking {
         (!name.is_empty()).then_some(name)
     }
 
-    /// Growth is weighted by its share of the amount, so that the ups and downs of a large hospital count little.
+    /// The score of a row. Growth is weighted by its share of the amount, to damp a large hospital's
+    /// fluctuations.
     fn weight(self, Amounts { fen, previous_fen }: Amounts) -> i128 {
         let growth = (fen - previous_fen).max(0);
         if self == Ranking::Growth { growth.saturating_mul(growth) / fen.max(1) } else { fen }
@@ -79,7 +80,7 @@ pub struct Row {
     pub name: String,
     /// Its aid.
     pub amounts: Amounts,
-    /// The hashes behind [`Row::counts`].
+    /// The id hashes that [`Row::counts`] counts.
     distinct: [HashSet<u64>; 4],
 }
 
@@ -134,8 +135,8 @@ pub async fn read_aid(
 }
 
 impl Rankings {
-    /// Reads so many rows of each ranking. To save memory, it first adds the money up by the hashes of the names, and then
-    /// reads the month again for the leading rows.
+    /// Reads the top `count` rows of each ranking. To save memory, a first pass sums the amounts by the hash
+    /// of each name, and a second pass fills in only the top rows.
     ///
     /// # Errors
     /// The nodes do not answer, or refuse the reader.
@@ -207,7 +208,7 @@ impl Rankings {
     }
 }
 
-/// Rows for the greatest weights, so far with nothing but their previous amounts.
+/// The `count` rows with the greatest weights, with only their previous amounts filled in.
 fn leaders(ranking: Ranking, sums: &HashMap<u64, Amounts>, count: usize) -> HashMap<u64, Row> {
     let mut greatest = BinaryHeap::new();
     for (key, amounts) in sums {

@@ -19,9 +19,8 @@ use std::path::Path;
 use std::time::Duration;
 use tonic::Code;
 
-/// The number of rows of one page.
 const PAGE_ROWS: u32 = 1_000;
-/// The time that the nodes have for a page.
+/// The timeout for reading one page.
 const PAGE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// What to do if the month is not closed.
@@ -41,7 +40,7 @@ pub enum BuildError {
     Closing,
     /// The nodes have not answered, or have refused.
     Node(client::Error),
-    /// An answer is not understood, for this cause.
+    /// A response is malformed. The text says why.
     Invalid(String),
     /// A file cannot be written.
     File(CliError),
@@ -89,14 +88,13 @@ struct MonthReader {
     read_indexes: Option<Span<u64>>,
 }
 
-/// The obligations of a month.
 #[derive(Default)]
 struct MonthObligations {
-    /// Those of the owner.
+    /// The obligations of the statement's owner.
     own: Vec<Obligation>,
-    /// The number of all that were read.
+    /// The number of obligations read.
     count: u64,
-    /// The digest of all that were read.
+    /// The digest of all obligations read.
     digest: Digest,
 }
 
@@ -229,7 +227,8 @@ impl MonthReader {
         while let Some(page) = pages.next().await? {
             for message in &page.value {
                 let movement = wire::movement_from_proto(message).map_err(invalid)?;
-                // Movements after the sums of an open month were read belong to the next statement.
+                // In an open month, skip movements that came after the sums were read. The next statement has
+                // them.
                 let is_read = data.closed.is_some() || movement.position.index <= data.read_indexes.last;
                 if is_read && self.concerns(movement.payer, movement.payee) {
                     statement.write_movement(&movement)?;
@@ -252,7 +251,7 @@ impl MonthReader {
         self.owner.area.map(|area| area.to_string()).unwrap_or_default()
     }
 
-    /// True for a row of the statement. A node of an earlier version does not filter by area.
+    /// True if the payer or the payee belongs to the owner. Older nodes do not filter by area themselves.
     fn concerns(&self, payer: Area, payee: Area) -> bool {
         self.owner.contains(payer) || self.owner.contains(payee)
     }
@@ -346,7 +345,8 @@ impl MonthReader {
         Ok(Origin { cluster: text(&status["cluster"]), state_digest })
     }
 
-    /// Asks the HTTP API. Unlike a generated client on the bare channel, this names the member of staff.
+    /// Sends a GET to the HTTP API. Unlike a generated client on the bare channel, this tells the node which
+    /// staff member is asking.
     async fn json(&self, path: &str) -> Result<Value, BuildError> {
         let response = self.client.get_json(path).await?;
         let body: Value = serde_json::from_slice(response.body()).map_err(invalid)?;

@@ -15,7 +15,7 @@ pub struct AreaPair {
     pub ours: Area,
     /// The other area.
     pub theirs: Area,
-    /// True if both areas are those of the owner.
+    /// True if both areas belong to the statement's owner.
     inside: bool,
     /// The amount that our area owes.
     pub payable: Side,
@@ -69,13 +69,13 @@ impl Side {
         self.outstanding() - self.due_to_fund()
     }
 
-    /// The amount that the payee has from the payer, beside what the fund has advanced.
+    /// The amount that the payee has received directly from the payer, excluding the fund's advance.
     pub fn received(&self) -> i128 {
         self.amount - self.advanced() - self.due_to_payee()
     }
 }
 
-/// The identity of a pair. Its order is that of the pages: pairs across the border come first.
+/// The sort key of a pair. Pairs with an area outside the owner come first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct PairKey {
     inside: bool,

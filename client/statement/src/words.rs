@@ -78,11 +78,11 @@ pub fn yes_or_no(yes: bool) -> &'static str {
 pub fn chinese_part(text: &str) -> &str {
     let last = text.char_indices().rfind(|(_, letter)| *letter >= '\u{3000}');
     let (chinese, rest) = text.split_at(last.map_or(text.len(), |(at, letter)| at + letter.len_utf8()));
-    // Without a space, the rest belongs to it, as in a list of case numbers.
+    // Only a space starts an English part. Otherwise the text is kept whole, as for a list of case numbers.
     if rest.starts_with(' ') { chinese } else { text }
 }
 
-/// Finds the value whose `word` is in a text. The English part counts if there is one.
+/// Finds the value whose `word` is `text`, by the English part if there is one.
 pub fn parse<T: Copy>(text: &str, values: &[T], word: impl Fn(T) -> &'static str) -> Option<T> {
     let english = english_part(text);
     values.iter().copied().find(|value| {
@@ -113,7 +113,8 @@ pub fn full_province(province: Province) -> String {
     format!("{}{kind}", self::province(province))
 }
 
-/// The name of an area for people in a province. Areas elsewhere are named with their province: `河南郑州`.
+/// The name of an area for readers in the province `home`. Areas elsewhere get their province as a prefix:
+/// `河南郑州`.
 pub fn area_seen_from(area: Area, home: Province) -> String {
     if area.province() == home { chinese_part(self::area(area)).to_owned() } else { full_area(area) }
 }

@@ -42,7 +42,8 @@ pub enum Details {
     Elsewhere(String),
 }
 
-/// Writes the workbook: `forms`, the details, and `trailing_forms`. The details wait in a temporary file in `dir`.
+/// Writes the workbook: `forms`, the details, and `trailing_forms`. The details are buffered in a temporary
+/// file in `dir`.
 pub fn write(
     out: impl Write + Send,
     dir: &Path,
@@ -87,7 +88,7 @@ pub fn write_alone(out: impl Write + Send, data: &StatementData, form: &Form) ->
     Ok(book.save_to_writer(out)?)
 }
 
-/// Writes a workbook with one sheet of rows. They wait in a temporary file in `dir`.
+/// Writes a workbook with one sheet of rows, which are buffered in a temporary file in `dir`.
 pub fn write_list(
     out: impl Write + Send,
     dir: &Path,
@@ -108,7 +109,8 @@ pub fn write_list(
     Ok(book.save_to_writer(out)?)
 }
 
-/// A statement gets the time of its month, not the current time, so that the same statement has the same bytes.
+/// The document properties. The creation date is the first of the month, so that the file is reproducible
+/// byte for byte.
 fn properties(data: &StatementData, title: &str) -> Result<DocProperties> {
     let created = ExcelDateTime::from_ymd(data.month.year, data.month.month, 1)?;
     let title = format!("{title} {}", subject(data));
@@ -180,7 +182,6 @@ impl Variants {
     }
 }
 
-/// The formats of cells.
 struct Styles {
     title: Format,
     unit: Format,
@@ -241,11 +242,10 @@ impl Styles {
 fn line_count(cell: &Cell, width: u8) -> u32 {
     let Cell::Text(text) = cell else { return 1 };
     let wide = |letter: char| 1 + u32::from(letter >= '\u{3000}');
-    // A column loses a digit on each side.
+    // Padding takes one character's width on each side.
     words::chinese_part(text).chars().map(wide).sum::<u32>().div_ceil(u32::from(width) - 2)
 }
 
-/// A sheet that is being written.
 struct SheetWriter<'a> {
     sheet: &'a mut Worksheet,
     styles: &'a Styles,
@@ -275,7 +275,6 @@ impl<'a> SheetWriter<'a> {
         self.columns.len() < PRINTED_COLUMNS
     }
 
-    /// The last printed column.
     fn last_printed_column(&self) -> u16 {
         self.columns.len().min(self.form.printed) as u16 - 1 // some dozens
     }
@@ -448,7 +447,7 @@ impl<'a> SheetWriter<'a> {
         for (index, name) in [(0, "制表："), (3, "复核："), (6, "负责人：")] {
             sheet.write_string(row, index, name)?;
         }
-        // A stamp is 42 mm wide.
+        // Room for a 42 mm stamp.
         sheet.set_row_height(row + 1, 110)?;
         sheet.write_string_with_format(row + 1, 6, "单位（盖章）：", &self.styles.stamp)?;
         sheet.write_string(row + 2, 6, "日期：　　　　年　　月　　日")?;

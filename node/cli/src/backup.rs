@@ -32,10 +32,10 @@ pub use verify::verify;
 
 use program::CliError;
 
-/// The beginning of the names of the folders for test restores.
+/// The name prefix of the scratch folders for test restores.
 const SCRATCH_NAME: &str = "gongji-verify";
 
-/// Works on files in another thread.
+/// Runs blocking file work on another thread.
 async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, CliError> + Send + 'static,
 ) -> Result<T, Error> {

@@ -190,7 +190,7 @@ impl Config {
         Ok(())
     }
 
-    /// All voters grow alike, so the system would kill them at about the same time.
+    /// Refuses too much memory: all voters grow alike, and would be OOM-killed together.
     fn check_memory(&self, allowed: u64) -> Result<(), CliError> {
         if self.size("state.memory") <= allowed {
             return Ok(());
@@ -227,7 +227,7 @@ impl Config {
         Ok(id)
     }
 
-    /// Returns an id if the province and the incarnation agree with it, as far as they are set.
+    /// Returns `id`, unless the setting `province` or `incarnation` contradicts it.
     fn check_id_parts(&self, id: u64) -> Result<u64, CliError> {
         for (name, part) in
             [("province", id / NODE_IDS_PER_PROVINCE), ("incarnation", id % NODE_IDS_PER_PROVINCE)]
@@ -306,7 +306,7 @@ impl Config {
         if self.text("log.format") == "json" { LogFormat::Json } else { LogFormat::Text }
     }
 
-    /// The error for a setting that has a value, which cannot be used.
+    /// The error for a setting with an invalid value.
     fn invalid(&self, name: &str, what: String) -> CliError {
         let value = &self.values[name];
         invalid_value(name, &value.text, what)

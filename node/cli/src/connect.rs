@@ -68,8 +68,8 @@ impl Nodes {
     }
 }
 
-/// The error for a folder of certificates that cannot be used. Its next step fits the cause, and suggests a new key only if
-/// nothing else helps.
+/// The error for an unusable certificate folder. Its hint depends on the cause, and suggests a new key only
+/// as a last resort.
 pub fn unusable_certificates(error: &client::Error) -> CliError {
     let unusable = CliError::new(Exit::NotAllowed, describe_client_error(error));
     let client::Error::Certificates { folder, problem: cause } = error else { return unusable };
@@ -95,7 +95,8 @@ pub fn unusable_certificates(error: &client::Error) -> CliError {
     })
 }
 
-/// Checks that nodes will accept the certificate for a purpose. Otherwise, they would only end the connection.
+/// Checks locally that nodes will accept the certificate for `purpose`, because a node would close the
+/// connection without explanation.
 fn check_own_certificate(keyring: &Keyring, purpose: &Purpose) -> Result<(), CliError> {
     let keys = keyring.keys();
     let pair = keys.pair(purpose);
@@ -120,7 +121,7 @@ pub struct Connection {
     pub channel: Channel,
     /// The certificates that were used.
     pub keyring: Option<Keyring>,
-    /// What selects one of the certificates.
+    /// Selects the certificate to present.
     purpose: Purpose,
 }
 
@@ -146,8 +147,8 @@ impl Connection {
         Ok(response.map_err(self.call_error(step))?.into_inner())
     }
 
-    /// Like [`Connection::server_info`], but from a node that has the ledger, so that the ids of the ledger and its
-    /// cluster are in the answer. A new node has neither, and a client passes over it. So this asks the other nodes, too.
+    /// Like [`Connection::server_info`], but the answer always has the ledger id and the cluster id. A new
+    /// node has neither, and clients skip it, so the other nodes are then polled.
     ///
     /// # Errors
     /// This node does not answer, or no node has the ledger within the deadline.
@@ -209,8 +210,8 @@ fn rivals(address: &str) -> CliError {
     ))
 }
 
-/// Connects to the first node that answers, with the certificate for a purpose. It passes over a cluster that a restore has
-/// replaced.
+/// Connects to the first node that answers, with the certificate for `purpose`. Skips the nodes of a cluster
+/// that a restore has replaced.
 ///
 /// # Errors
 /// The step that failed. With several addresses, the step for each of them.
@@ -221,7 +222,7 @@ pub async fn connect(nodes: &Nodes, purpose: Purpose) -> Result<Connection, CliE
     }
     let mut errors: Vec<CliError> = Vec::new();
     let mut empty_node = None;
-    // A wrong address gets its error below.
+    // An invalid address is reported by the loop below.
     let replaced = match nodes.client() {
         Ok(client) => match client.rival_address().await {
             Some(address) => return Err(rivals(&address)),
@@ -237,7 +238,7 @@ pub async fn connect(nodes: &Nodes, purpose: Purpose) -> Result<Connection, CliE
     }
     for address in nodes.addresses.iter().filter(|address| !replaced.contains(address)) {
         match connect_to_node(address, keyring.as_ref(), &purpose).await {
-            // A node that waits to replace another one knows nothing of the cluster.
+            // A replacement node that has not joined yet knows no cluster, so use it only as a last resort.
             Ok(connection) if nodes.addresses.len() > 1 && has_no_cluster(&connection).await => {
                 empty_node.get_or_insert(connection);
             }
@@ -286,7 +287,7 @@ pub async fn status_of_starting(nodes: &Nodes) -> Option<v1::StatusResponse> {
     })
 }
 
-/// Connects to one node that serves, step by step.
+/// Connects to one node, and checks that it is serving.
 pub async fn connect_to_node(
     given: &str,
     keyring: Option<&Keyring>,
@@ -407,7 +408,6 @@ async fn check_health(address: &str, channel: &Channel) -> Result<(), CliError> 
     Err(step_error(address, tr!("first answer"), &cause, next))
 }
 
-/// The error for a step of connecting.
 fn step_error(address: &str, step: String, cause: &dyn std::fmt::Display, next: String) -> CliError {
     let cause = CONNECTION.translate(&cause.to_string());
     CliError::new(Exit::Unreachable, tr!("cannot reach {address} ({step})", address, step))
@@ -420,7 +420,6 @@ pub fn host_and_port(address: &str) -> &str {
     address.trim().trim_start_matches("http://").trim_start_matches("https://").trim_end_matches('/')
 }
 
-/// The result of a step, or an error if it takes too long.
 async fn with_timeout<T>(step: impl Future<Output = io::Result<T>>) -> io::Result<T> {
     tokio::time::timeout(CONNECT_STEP_TIMEOUT, step).await.unwrap_or_else(|_| Err(timed_out()))
 }
@@ -433,7 +432,7 @@ fn timed_out() -> io::Error {
 pub fn status_error(status: &Status, address: &str, step: &str) -> CliError {
     let reason = proto::status::reason_of(status);
     let message = if program::i18n::is_chinese() {
-        // Steps have English names only.
+        // `step` has no Chinese translation, so it is left out.
         tr!("the request to {address} has failed: {}", address, status_message(status))
     } else {
         format!("{step} at {address}: {}", status_message(status))
@@ -455,7 +454,8 @@ pub fn status_error(status: &Status, address: &str, step: &str) -> CliError {
     error
 }
 
-/// The message of a status. If the catalogue does not have it, the explanation of its reason comes first.
+/// The translated message of a status. A message without a translation is prefixed with the explanation of
+/// its reason.
 fn status_message(status: &Status) -> String {
     let message = status.message();
     if let Some((field, problem)) = proto::status::field_of(status)

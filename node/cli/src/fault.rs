@@ -7,7 +7,7 @@ use program::i18n::relayed::FAULT;
 use program::i18n::{chinese, is_chinese};
 use std::path::Path;
 
-/// Stands between a fault and its hint in the text of a fault.
+/// Separates the message of a fault from its hint.
 const HINT_SEPARATOR: &str = "; next: ";
 
 /// The next step for a cause, in the language of the user.
@@ -19,13 +19,13 @@ pub fn next_step(cause: Cause, place: &Path) -> String {
 pub fn from_fault(fault: Fault) -> CliError {
     let english = fault.without_hint();
     let hint = fault.hint();
-    // A task may have stopped for another fault, which is only known as text. Its hint is the more precise one.
+    // The message may quote another fault, with its hint. That inner hint is more precise, so prefer it.
     let (english, hint) = english.split_once(HINT_SEPARATOR).unwrap_or((&english, &hint));
     let what = translate_fault(&fault).unwrap_or_else(|| english.to_owned());
     CliError { exit: fault.exit_code(), what, why: Vec::new(), next: FAULT.translate(hint) }
 }
 
-/// A [`CliError`] for those functions of the node whose error type must be convertible from a fault.
+/// Wraps a [`CliError`] for node functions whose error type must implement `From<Fault>`.
 pub struct OfflineError(CliError);
 
 impl From<Fault> for OfflineError {

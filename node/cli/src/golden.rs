@@ -12,7 +12,7 @@ pub fn assert_golden(path: &str, actual: &str) {
     spreadsheet::testing::assert_golden(&file, actual);
 }
 
-/// Fuzzes a reader of this program. `test` is its test, and `samples` are texts that it accepts.
+/// Fuzzes one of this program's parsers. `test` names the calling test, and `samples` are valid inputs.
 pub fn fuzz_reader(
     name: &'static str,
     test: &'static str,
@@ -38,7 +38,7 @@ pub fn fuzz_reader(
     });
 }
 
-/// Lets a command read a file with these bytes. An error is its cause.
+/// Writes `bytes` to a temporary file, and calls `read` on it. An error is reduced to its causes.
 pub fn with_file<T>(
     bytes: &[u8],
     read: impl FnOnce(&Path) -> Result<T, program::CliError>,

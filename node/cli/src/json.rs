@@ -1,4 +1,4 @@
-//! Messages of the API as JSON. The type of a message names its shape.
+//! Converts API messages to and from JSON.
 
 use node::wire::json::{JsonCodec, Malformed};
 use prost::Name;

@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 /// The shortest key that is too long to be guessed, in bytes.
 const MIN_SAFE_KEY_LENGTH: usize = 32;
 
-/// The bits of a file's mode that allow other users anything.
+/// The file mode bits that give other users any access.
 const OTHERS_PERMISSIONS: u32 = 0o007;
 
 /// The key from which the ids of persons follow.
@@ -54,7 +54,7 @@ pub async fn check(key: &PersonKey, client: &Client) -> Result<(), CliError> {
     desk::key_check::fault_of(key, client).await?.map_or(Ok(()), |fault| Err(fault.into()))
 }
 
-/// Reads a key that is in use. A short one gets only a warning, because its holder cannot change it.
+/// Reads a key that is already in use. A short key only causes a warning, because this user cannot change it.
 pub fn read_key(path: &Path) -> Result<PersonKey, CliError> {
     let file = read_private(path)?;
     if file.is_short {
@@ -63,7 +63,8 @@ pub fn read_key(path: &Path) -> Result<PersonKey, CliError> {
     Ok(file.key)
 }
 
-/// Reads the first key whose fingerprint a ledger gets. It is in use if the ledger has persons, and else being chosen.
+/// Reads the key whose fingerprint will be the ledger's first. A short key is refused, unless the ledger
+/// already has persons.
 pub async fn read_first_key(path: &Path, client: &Client) -> Result<PersonKey, CliError> {
     if read_private(path)?.is_short && has_persons(client).await? {
         read_key(path)
@@ -81,7 +82,7 @@ async fn has_persons(client: &Client) -> Result<bool, CliError> {
     Ok(false)
 }
 
-/// Reads a key that is being chosen, and refuses one that could be guessed.
+/// Reads a key that is not yet in use, and refuses it if it is short enough to be guessed.
 pub fn read_new_key(path: &Path) -> Result<PersonKey, CliError> {
     let file = read_private(path)?;
     if file.is_short {
@@ -106,13 +107,14 @@ fn read_private(path: &Path) -> Result<KeyFile, CliError> {
 /// A key as it was read.
 pub struct KeyFile {
     pub key: PersonKey,
-    /// True if the file's mode allows other users anything.
+    /// True if other users have any access to the file.
     pub is_open: bool,
     /// True if the key could be guessed.
     pub is_short: bool,
 }
 
-/// Reads a key, however safe it is. A byte order mark and white space around it are no part of it.
+/// Reads a key without rejecting a weak or exposed one. A byte order mark and surrounding white space are
+/// ignored.
 pub fn read(path: &Path) -> Result<KeyFile, String> {
     let text = program::text::read_unicode(path).map_err(|error| error.to_string())?;
     let text = text.trim();

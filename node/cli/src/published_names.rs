@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
-/// The names of all fields in objects of JSON. Messages of the API are published with it.
+/// The dotted field names in JSON objects, except those inside API messages, which have their own list.
 pub fn fields(objects: impl IntoIterator<Item = Value>) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     for object in objects {
@@ -31,7 +31,7 @@ fn commands_and_exit_codes_are_published() {
     published::check("commands", names);
 }
 
-/// The keys of a table in the gateway's settings: the error about an unknown one names them.
+/// The keys of a table in the gateway's settings, taken from the error message for an unknown key.
 fn gateway_keys(table: &str, prefix: &str) -> Vec<String> {
     let text = format!("{table}\nno_such_key = 0");
     let error = toml::from_str::<gateway::Settings>(&text).expect_err("no such key").to_string();

@@ -30,7 +30,7 @@ pub enum RowFormat {
 }
 
 impl Output {
-    /// Prints a message of the API as JSON for programs, or with `tell` for people.
+    /// Prints an API message as JSON for programs, or calls `print_table` for people.
     pub fn print<M: Name>(self, message: &M, print_table: impl FnOnce()) {
         match self {
             Output::Json => line(json::with_defaults(message)),
@@ -186,7 +186,7 @@ fn format_enum(name: &str, text: &str) -> String {
     if let Some(chinese) = chinese_value(text) {
         return chinese.to_owned();
     }
-    // The registration may have been revoked since, so this must not say that somebody is dead.
+    // A death registration can be revoked later, so do not state that the person is dead.
     if text == "RELEASE_CAUSE_DEATH" {
         return "a death was registered".to_owned();
     }

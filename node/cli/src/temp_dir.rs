@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 #[derive(Debug)]
 pub struct TempDir {
     path: PathBuf,
-    /// Deletes the directory, and is locked until then. None for one that is kept.
+    /// The deletion guard and the in-use lock. None for a kept directory.
     _scratch: Option<(tempfile::TempDir, File)>,
 }
 

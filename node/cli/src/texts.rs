@@ -1,4 +1,5 @@
-//! Tests that every text of `gongji` and `gongji-bridge` has its Chinese, and that the catalogue has no other.
+//! Tests that every text of `gongji` and `gongji-bridge` has a Chinese translation, and that no translation
+//! is unused.
 
 use crate::cli;
 use crate::config::keys::KEYS;
@@ -16,16 +17,16 @@ use std::path::{Path, PathBuf};
 const RECORDS: &str = "Person Balances Relation Payment Grant Institution Policy PolicyVersion Province Area TariffVersion Calendar \
     Offer Application Booking Hold RefundRecord Case Period Fund Obligation ClearingLine ProvincePosition Result Decision ReconcileRow \
     FeedEvent Spendable AidPart Restore PersonKeys BillRecord BillRow RelationMoney";
-/// The parts of the catalogue whose texts stand in no source of the workspace, or not in one piece.
+/// The sections of the catalogue whose texts do not appear verbatim in the workspace's sources.
 const FOREIGN_PARTS: [&str; 6] = ["clap", "system", "time", "voters", "issue", "values"];
-/// Programs whose names begin a command. A command stays as it is.
+/// Shell commands begin with these, and are not translated.
 const PROGRAMS: &str = "gongji systemctl sudo openssl chronyc getent mkdir fuser chmod ping dmesg iostat df ls ss cp cat head ulimit";
 
 fn workspace() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
 }
 
-/// The sources of the crates of the workspace whose manifest passes a test, apart from those of tests.
+/// The non-test sources of the workspace crates whose manifest satisfies `is_wanted`.
 fn sources_of_crates(is_wanted: impl Fn(&str) -> bool) -> Vec<String> {
     let manifest =
         |folder: &str| fs::read_to_string(workspace().join(folder).join("Cargo.toml")).expect("a manifest");
@@ -71,7 +72,7 @@ fn sources_without(folder: &str, names: &[&str]) -> Vec<String> {
     texts
 }
 
-/// Reads the string that a text begins with, as Rust does.
+/// Parses the Rust string literal at the start of `text`.
 fn leading_string(text: &str) -> Option<String> {
     let mut letters = text.trim_start().strip_prefix('"')?.chars().peekable();
     let mut found = String::new();
@@ -88,7 +89,7 @@ fn leading_string(text: &str) -> Option<String> {
     }
 }
 
-/// The values of a call, from the text that begins with its first argument.
+/// The arguments of a call after the first. `call` begins just after the opening parenthesis.
 fn call_values(call: &str) -> Vec<&str> {
     let mut found = Vec::new();
     let mut start = 0;
@@ -113,7 +114,8 @@ fn call_values(call: &str) -> Vec<&str> {
     found.into_iter().skip(1).filter(|value| !value.is_empty()).collect()
 }
 
-/// The templates in all calls of `tr!` and `message!`. Each must have its values, in its order.
+/// The templates of all `tr!` and `message!` calls. Asserts that each call's arguments match its
+/// placeholders, in order.
 fn templates() -> BTreeSet<String> {
     let mut found = BTreeSet::new();
     for text in translated_sources() {
@@ -163,7 +165,8 @@ fn help(command: &Command, found: &mut BTreeSet<String>) {
     let arguments = command.get_arguments().filter(|argument| !argument.is_hide_set());
     let texts =
         texts.into_iter().chain(arguments.map(clap::Arg::get_help)).flatten().map(ToString::to_string);
-    // The help of a setting ends with its default and its variable. KEYS has the text alone.
+    // Skip the help of settings, to which the default and the variable are appended. `KEYS` has the bare
+    // text.
     found.extend(texts.filter(|text| !KEYS.iter().any(|key| text.starts_with(key.help))));
     command.get_subcommands().for_each(|command| help(command, found));
 }
@@ -199,7 +202,7 @@ fn fields() -> BTreeSet<String> {
     names
 }
 
-/// A template with unnamed values, to compare texts of libraries.
+/// Replaces each placeholder with `{}`, for comparisons.
 fn without_names(text: &str) -> String {
     literals(text).collect::<Vec<_>>().join("{}")
 }
@@ -243,7 +246,7 @@ fn every_text_has_its_chinese_and_the_catalogue_has_no_other() {
     );
 }
 
-/// Fills the values of a template in, as the program might.
+/// Fills each placeholder of a template with a sample value.
 fn with_sample_values(text: &str) -> String {
     without_names(text).replace("{}", "X7")
 }
@@ -271,7 +274,7 @@ fn no_english_stands_inside_a_chinese_sentence() {
     let catalogue = PARTS.iter().filter(|(part, _)| *part != "api").flat_map(|(_, texts)| texts.values());
     let mut mixed: Vec<String> =
         catalogue.map(|chinese| without_names(chinese)).filter(|text| is_mixed(text)).collect();
-    // A text of a library may fit a template that was written for another one.
+    // A library's message may accidentally match the template of another message, and be half translated.
     let is_text = |text: &String| !text.contains(['\n', ';']) && !text.contains(is_chinese);
     for text in ["client/rust/src", "node/src", "node/host/src", "node/state/src", "node/wire/src"]
         .into_iter()
@@ -288,7 +291,7 @@ fn no_english_stands_inside_a_chinese_sentence() {
     assert!(mixed.is_empty(), "{}", mixed.join("\n"));
 }
 
-/// The handbook's list of terms: the words for a thing, and those that are not used for it.
+/// Parses the handbook's glossary: each preferred term, with the synonyms to avoid.
 fn terms(handbook: &str) -> Vec<(&str, Vec<&str>)> {
     let rows = handbook.lines().filter(|line| line.starts_with('|')).skip(2);
     let cells = rows.map(|row| row.split('|').map(str::trim).collect::<Vec<_>>());
@@ -307,12 +310,12 @@ fn one_thing_has_one_word() {
     for folder in folders.split(' ') {
         let files =
             fs::read_dir(root.join(folder)).expect("a folder").map(|file| file.expect("a file").path());
-        // The search understands what people type.
+        // `target.js` is exempt, because the search must accept synonyms.
         let files = files.filter(|file| file.is_file() && !file.ends_with("target.js"));
         texts.extend(files.map(|file| read(&file).replace(list, "")));
     }
-    // Headings in files of others are read, not written.
-    // The answers of the gateway have the words of the national interface.
+    // Exempt are the headings accepted in imported files, and the gateway, which uses the national
+    // interface's terms.
     let sources =
         sources_of_crates(|manifest| uses_language(manifest) && !manifest.contains("name = \"gateway\""));
     texts.extend(sources.into_iter().filter(|text| !text.contains("\nkinds! {")));
@@ -330,7 +333,7 @@ fn one_thing_has_one_word() {
 
 #[test]
 fn every_error_can_be_shown_in_chinese() {
-    // These begin an argument that people read. The text may be made by `format!`.
+    // Each of these precedes a user-facing string, which may be wrapped in `format!`.
     let marks = [
         "CliError::usage(",
         "Exit::Usage, ",
@@ -359,7 +362,7 @@ fn every_error_can_be_shown_in_chinese() {
 
 #[test]
 fn every_problem_of_a_field_can_be_shown_in_chinese() {
-    // The problem of a field goes on where its name ends.
+    // Every field error begins with one of these words.
     let verbs = ["is ", "has ", "does ", "looks ", "must ", "names ", "needs "];
     let mut problems = BTreeSet::new();
     for text in sources("node/wire/src") {
@@ -379,7 +382,7 @@ fn every_problem_of_a_field_can_be_shown_in_chinese() {
 #[test]
 fn every_message_of_a_node_can_be_shown_in_chinese() {
     let mut messages = BTreeSet::new();
-    // The program gets neither the responses over HTTP nor those to other nodes.
+    // This program never sees the messages of the REST API or the peer API.
     for text in sources_without("node/src/service", &["tests", "rest", "peer"]) {
         let given =
             text.split("status::status(").skip(1).filter_map(|call| call_values(call).first().copied());
@@ -413,7 +416,7 @@ fn chinese_has_the_values_of_its_english() {
             names.sort_unstable();
             names
         };
-        // A single brace is a letter of a fixed text.
+        // In a text without `{`, braces are ordinary characters.
         assert!(!english.contains('{') || names(english) == names(chinese), "{english:?}: {chinese:?}");
         assert!(!chinese.is_empty(), "{english:?}");
         let mut parts = placeholders(chinese).flat_map(|placeholder| placeholder.format.split_whitespace());

@@ -24,7 +24,7 @@ macro_rules! causes {
 }
 
 causes! {
-    /// The disk is full, or the user's quota.
+    /// The disk is full, or the user's disk quota is used up.
     DISK_FULL = 10 "df -h {place}; make room, then start the program again"
     /// The disk has free bytes, but no room for another file.
     NO_INODES = 10 "df -i {place}: no more files fit on this disk; delete some, then start the program again"
@@ -48,7 +48,7 @@ causes! {
     MISSING = 10 "ls -l {place}; check the path in the settings"
     /// The disk reports an error.
     BAD_DISK = 10 "dmesg | tail; check the disk, then start the node again"
-    /// An error without a number, from a library.
+    /// An error from a library, without an OS error code.
     OTHER = 10 "read the log above; dmesg | tail; then start the node again"
     /// The node was removed from its cluster.
     REMOVED = 9 "systemctl disable --now gongji"

@@ -44,8 +44,8 @@ pub fn file_id(file: &File) -> io::Result<String> {
     })
 }
 
-/// The time from 1970 until a file was created. The kernel is asked directly, because the standard library knows this
-/// time only with glibc, and the packages of earlier versions have musl.
+/// A file's creation time since the Unix epoch. It calls `statx` directly, because the standard library
+/// reports this time only with glibc, and the packages of earlier versions use musl.
 fn creation_time(file: &File) -> Option<Duration> {
     let metadata = statx(file, "", AtFlags::EMPTY_PATH, StatxFlags::BTIME).ok()?;
     let seconds = u64::try_from(metadata.stx_btime.tv_sec).ok()?;
@@ -59,9 +59,10 @@ pub fn is_same_file(left: &str, right: &str) -> bool {
     left.split('-').zip(right.split('-')).all(|(left, right)| left == right)
 }
 
-/// Frees the block of a file in which an offset lies, if that block is unreadable. It reads as zeros afterwards.
+/// Frees the file block that contains `offset`, if that block is unreadable. It reads as zeros afterwards.
 ///
-/// The system reads a block before it changes a part of it. So a part of an unreadable block cannot be written.
+/// The kernel reads a block before it overwrites a part of it, so a partial write to an unreadable block
+/// would fail.
 pub fn discard_if_unreadable(file: &File, path: &Path, offset: u64) -> io::Result<()> {
     let block_bytes = file.metadata()?.blksize().max(1);
     let start = offset - offset % block_bytes;
@@ -92,9 +93,9 @@ pub fn sync_data(file: &File, path: &Path) -> io::Result<()> {
 
 /// Makes log files durable, and then calls `done`.
 ///
-/// The log has a thread that syncs its files and then removes purged ones: `write` passes `done` to
-/// it. On a simulated machine, `write` gets nothing to pass on, and only fills the files. After the
-/// disk has made them durable, `remove` removes purged files.
+/// On a real machine, `write` hands `done` to the log's own thread, which syncs the files and then removes
+/// purged ones. On a simulated machine, `write` receives `None` and only writes the files, and `remove`
+/// removes purged files after the simulated sync.
 pub fn sync_log(
     folder: &Path,
     write: impl FnOnce(Option<SyncCallback>) -> io::Result<()>,
@@ -122,7 +123,8 @@ pub fn open_kv_store(
     }
 }
 
-/// Syncs each file below a folder, and reads its first byte past the page cache. It hangs while the disk does.
+/// Syncs each file below a folder, and reads its first byte, bypassing the page cache. Blocks while the disk
+/// hangs.
 pub fn probe_files(folder: &Path) -> io::Result<()> {
     crate::read::files_below(folder).try_for_each(|path| {
         crate::read::read_from_disk(&path, 0)?;

@@ -155,8 +155,8 @@ impl Fault {
         Fault::corrupt(place, error.to_string(), "start the binary that wrote it, or a newer one")
     }
 
-    /// True for an error that says nothing about the stored bytes, such as one of a disk that is away or full. No data may be
-    /// given up because of it.
+    /// True for an I/O error that is no sign of damaged data, such as that of a full or detached disk. No
+    /// data may be discarded because of it.
     pub fn is_passing(&self) -> bool {
         use io::ErrorKind as Kind;
         let Fault::Io { source, .. } = self else { return false };

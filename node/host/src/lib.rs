@@ -58,7 +58,7 @@ pub trait SimulatedMachine: Send + Sync {
     fn read(&self, _path: &Path, _bytes: Range<u64>) -> io::Result<()> {
         Ok(())
     }
-    /// True while the disk stalls for longer than anybody waits for a thread.
+    /// True while the disk stalls for so long that every wait for a thread times out.
     fn stalls(&self) -> bool {
         false
     }

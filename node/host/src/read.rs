@@ -1,9 +1,10 @@
-//! Reads files, and tells lost bytes from a disk that fails as a whole.
+//! Reads files, and distinguishes lost bytes from a failure of the whole disk.
 //!
-//! A disk reports a bad sector as `EIO`, and so does a storage path that is failing over. Only the first is damage. So a read
-//! that fails is repeated, and its bytes count as lost if it goes on failing while the files beside it can be read. Any other
-//! error stops the node with all its data as they are. A file of which nothing can be read gets more time than a single sector,
-//! because a file system or a file server can withhold a whole file for a while.
+//! Both a bad sector and a storage path that is failing over cause `EIO`, but only the first is damage. So a
+//! failed read is retried, and its bytes count as lost if it keeps failing while nearby files can be read.
+//! Any other error stops the node and leaves its data untouched. A file that is wholly unreadable gets more
+//! retries than a single sector, because a file system or file server can make a whole file unavailable for a
+//! while.
 
 use crate::{current, is_simulated};
 use parking_lot::Mutex;
@@ -21,11 +22,11 @@ pub const SECTOR_BYTES: usize = 4 << 10;
 /// The number of failures in a row after which bytes are lost.
 const ATTEMPTS: usize = 4;
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
-/// The same for a file of which no other sector can be read. They take more than ten seconds.
+/// The number of attempts for a file of which no other sector can be read. They take more than ten seconds.
 const WHOLE_FILE_ATTEMPTS: usize = 200;
-/// The time for which a disk that has lost a whole file is not waited for again.
+/// After a whole file was lost, other files get no extra attempts for this long.
 const KNOWN_BAD_TIME: Duration = Duration::from_secs(60);
-/// The number of other files of which one must be readable. Some may be damaged, too.
+/// The number of nearby files that are tried. One readable file suffices, because others may be damaged too.
 const MAX_NEIGHBOURS: usize = 8;
 /// The number of folders above a file in which its neighbours are sought.
 const MAX_LEVELS: usize = 3;
@@ -51,7 +52,7 @@ pub fn is_disk_error(error: &io::Error) -> bool {
 /// Reads some bytes of a file with `attempt`, which may be called several times.
 pub fn read<T>(path: &Path, bytes: Range<u64>, mut attempt: impl FnMut() -> io::Result<T>) -> io::Result<T> {
     let mut failures = 0;
-    // The failures after which another sector of the file was read.
+    // The failures that count towards `ATTEMPTS`.
     let mut sector_failures = 0;
     loop {
         let error = match check_simulated(path, bytes.clone()).and_then(|()| attempt()) {
@@ -100,8 +101,8 @@ fn check_simulated(path: &Path, bytes: Range<u64>) -> io::Result<()> {
     current().map_or(Ok(()), |machine| machine.read(path, bytes))
 }
 
-/// True if the disk serves another sector of a file, or one of the files that are nearest to it. A folder may be a disk of its
-/// own, so those above it count only if it has nothing else to read.
+/// True if another sector of the file, or one of the nearest files, can be read. A folder may be a disk of
+/// its own, so parent folders are tried only if it has nothing else to read.
 fn has_readable_neighbour(path: &Path) -> bool {
     let Ok(own_offsets) = sample_offsets(path) else { return false };
     for folder in path.ancestors().skip(1).take(MAX_LEVELS) {
@@ -132,7 +133,7 @@ fn sample_offsets(path: &Path) -> io::Result<Vec<u64>> {
     Ok(if length > SECTOR_BYTES as u64 { vec![0, length / 2, length - 1] } else { Vec::new() })
 }
 
-/// Reads a byte past the page cache, which would answer for a disk that is gone.
+/// Reads a byte, bypassing the page cache, which would answer even if the disk is gone.
 pub(crate) fn read_from_disk(path: &Path, offset: u64) -> io::Result<()> {
     if is_simulated() {
         return check_simulated(path, offset..offset + 1);
@@ -152,12 +153,13 @@ pub(crate) fn files_below(folder: &Path) -> impl Iterator<Item = PathBuf> + use<
         .map(walkdir::DirEntry::into_path)
 }
 
-/// Reads a file in sequence. A buffer reads far ahead, and a bad sector there must not hide the intact bytes before it.
+/// Reads a file sequentially. If a large read hits a bad sector, it still returns the intact bytes before
+/// that sector.
 pub struct FileReader {
     file: File,
     path: PathBuf,
     offset: u64,
-    /// True after a read has met a bad sector. From then on, a read ends with its sector.
+    /// True once a read has hit a bad sector. From then on, no read crosses a sector boundary.
     is_near_damage: bool,
 }
 

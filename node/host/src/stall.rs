@@ -16,7 +16,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 static WAITING_THREADS: AtomicUsize = AtomicUsize::new(0);
 
-/// Does work on this thread that may hang, without holding up other tasks.
+/// Runs work that may block, after moving this thread's tasks to another.
 pub fn may_hang<T>(work: impl FnOnce() -> T) -> T {
     struct Waiting;
     impl Drop for Waiting {
@@ -32,7 +32,8 @@ pub fn may_hang<T>(work: impl FnOnce() -> T) -> T {
     tokio::task::block_in_place(work)
 }
 
-/// Returns when few threads are waiting. A call that may come to wait begins with this, and so needs no thread meanwhile.
+/// Waits until few threads are blocked. A call that may block awaits this first, and so queues without a
+/// thread.
 pub async fn wait_for_free_threads() {
     while WAITING_THREADS.load(Ordering::Relaxed) >= MAX_WAITING_THREADS {
         tokio::time::sleep(POLL_INTERVAL).await;

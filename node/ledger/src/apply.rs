@@ -61,7 +61,8 @@ pub fn dry_run(state: &mut State, at: At, transaction: &Transaction) -> Outcome 
     state.dry_run(at, |state| decide(state, transaction).outcome)
 }
 
-/// Runs some work in an entry that is rolled back afterwards. That also undoes a decision whose panic the work has caught.
+/// Runs `work` in an entry that is rolled back afterwards. The rollback also undoes a decision that panicked,
+/// if `work` has caught the panic.
 pub fn with_dry_run<T>(state: &mut State, at: At, work: impl FnOnce(&mut DryRun<'_>) -> T) -> T {
     state.dry_run(at, |state| work(&mut DryRun(state)))
 }

@@ -77,7 +77,6 @@ struct Auditor<'a, 'b> {
     totals: &'a mut Totals,
 }
 
-/// The amount as a number that can be negative.
 fn signed(amount: Fen) -> i128 {
     i128::from(amount.get())
 }

@@ -68,12 +68,12 @@ pub const PAGED_CHECKPOINTS: u16 = 4;
 /// Credits and debits can be booked under a reference, which counts once (rules `account-credit` and `account-debit`).
 pub const BOOKINGS: u16 = 5;
 
-/// A province can keep its accounts outside the ledger, and fund quotas and applications from there (rules
+/// A province's accounts can be externally held, and it can fund quotas and applications from its book (rules
 /// `outside-changeover`, `outside-application` and `outside-spending`).
 pub const EXTERNAL_ACCOUNTS: u16 = 5;
 
-/// An agency can act for the persons whom it insures and import their relations, and the nation can enrol
-/// anybody (rules `person-enrolment` and `rights-counter`).
+/// An agency can act for the persons whom it insures and import their relations, and the national agency can
+/// enrol anybody (rules `person-enrolment` and `rights-counter`).
 pub const AGENCY_COUNTERS: u16 = 5;
 
 /// The ledger records the areas that a person has left (rule `report-areas`).
@@ -145,7 +145,7 @@ pub const COVERAGE: u16 = 6;
 /// `outside-changeover`).
 pub const CHANGEOVER_TICKS: u16 = 6;
 
-/// Direct aid ends when its province keeps the accounts outside (rule `outside-direct-aid`).
+/// Direct aid ends when its province's accounts become externally held (rule `outside-direct-aid`).
 pub const CHANGEOVER_ENDS_DIRECT_AID: u16 = 6;
 
 /// A binding enrols the parties whom the ledger does not know, until their province says otherwise (rules
@@ -162,7 +162,7 @@ pub const PREMIUMS_FOR_RELATIVES: u16 = 6;
 /// A person reverses a premium only while the insured could refund it (rule `premium-refund`).
 pub const PREMIUM_REVERSAL_LIMIT: u16 = 6;
 
-/// An account that was left behind prevents no enrolment, and can be transferred to its owner's area (rules
+/// An account left in a former area blocks no enrolment, and can be transferred to its owner's area (rules
 /// `person-one-insurance` and `transfer-left-account`).
 pub const LEFT_ACCOUNTS: u16 = 6;
 
@@ -179,23 +179,23 @@ pub const RECALL_WITHDRAWALS: u16 = 6;
 /// A new registration corrects a kind that contradicts the institution's code (rule `institution-registration`).
 pub const KIND_CORRECTIONS: u16 = 6;
 
-/// A fund keeps what its province owes, and its usage counts against its balance (rules `correction-fund` and
-/// `fund-usage`).
+/// A recall leaves enough in a prepayment fund for the province's debts, and usage counts against its balance
+/// (rules `correction-fund` and `fund-usage`).
 pub const FUND_GUARANTEE: u16 = 6;
 
 /// A suspension prevents debits, imports and higher limits of direct aid (rule `suspension-person`).
 pub const SUSPENSION_BLOCKS_AGENCIES: u16 = 6;
 
-/// A recovered bill is not paid again, nor is a cancelled one under a successor's code, or after another cancellation
-/// has used its number (rule `payment-bill-once`).
+/// A bill cannot be paid again after a recovery. Nor can a cancelled bill, under a successor institution's
+/// code or after another cancellation has used its number (rule `payment-bill-once`).
 pub const BILLS_STAY_TAKEN: u16 = 6;
 
 /// A quota that a tick has released takes no money back, even after ledger time was set back (rule
 /// `time-set-back`).
 pub const SWEPT_QUOTAS_STAY_EMPTY: u16 = 6;
 
-/// Money that a refund has given back stays within reach while the refund may be undone (rules `retention-time`
-/// and `retention-unanswered`).
+/// Refunded money is retained in the ledger while the refund may still be undone (rules `retention-time` and
+/// `retention-unanswered`).
 pub const RETENTION: u16 = 6;
 
 /// A refund that went to the balance of a transfer can be undone from there (rule `reversal-of-refund`).
@@ -216,8 +216,8 @@ pub const FREEZE_OUTLASTS_CHANGE: u16 = 6;
 /// Log entries have the senders of their transactions, and the ledger records them (rule `request-sender`).
 pub const SENDERS: u16 = 6;
 
-/// The end of a relation counts the donor's record as changed, even if the whole quota returns late. Only the digest
-/// shows this.
+/// Ending a relation marks the donor's record as changed, even if the return of the whole quota is delayed.
+/// This affects only the digest.
 pub const RELEASE_TOUCHES_DONOR: u16 = 6;
 
 // Level 7.
@@ -245,13 +245,14 @@ pub const PUBLISHED_CALENDARS: u16 = 7;
 /// The name of a cancellation does not block a bill with the same number (rule `payment-bill-once`).
 pub const CANCELLATION_CLAIMS_NO_BILL: u16 = 7;
 
-/// The ledger records revocations, the need for seals, and removed nodes (rule `request-restrictions`).
+/// The ledger records revocations, the need for sender signatures, and removed nodes (rule
+/// `request-restrictions`).
 pub const RESTRICTIONS: u16 = 7;
 
 // Level 8.
 
-/// The issuer of a bill says in numbered revisions what relatives should be paying (rules `bill-revision`, `bill-change` and
-/// `premium-bill`).
+/// The issuer of a bill states in numbered revisions how much of it relatives should pay (rules
+/// `bill-revision`, `bill-change` and `premium-bill`).
 pub const BILL_REVISIONS: u16 = 8;
 
 /// The app pays no premium while the insurance is provisional (rule `premium-bill`).
@@ -261,14 +262,15 @@ pub const PREMIUM_NEEDS_INSURER: u16 = 8;
 /// raise that bill (rule `correction-recovery`).
 pub const RECOVERIES_STAND: u16 = 8;
 
-/// A higher insurance replaces a lower one, a gap between jobs ends no relation, and the national agency decides disputed
-/// deaths (rules `person-order` and `person-between-jobs`).
+/// An insurance of higher rank replaces one of lower rank, a gap between jobs ends no relation, and the
+/// national agency decides disputed deaths (rules `person-order` and `person-between-jobs`).
 pub const INSURANCE_ORDER: u16 = 8;
 
-/// Only the owner and the office that keeps an account give from it, and that office can stop it (rule `rights-keeper`).
+/// Only the owner and the office that keeps an account can give aid from it, and that office can suspend the
+/// account (rule `rights-keeper`).
 pub const ONLY_KEEPERS_GIVE: u16 = 8;
 
-/// Nodes take no statement about frozen money from staff (rule `outside-staff`).
+/// Staff cannot claim that a book has frozen money (rule `outside-staff`).
 pub const STAFF_DO_NOT_FUND: u16 = 8;
 
 /// A merged area keeps its office, and a merger that would stop aid is refused (rules `area-merger` and `area-office`).
@@ -285,7 +287,8 @@ pub const UNCOVERED_RECALLS: u16 = 8;
 /// The ledger notes when each rule level was put into force.
 pub const ACTIVATIONS: u16 = 9;
 
-/// No money enters the accounts of a province that has not chosen who keeps them (rule `outside-choice`).
+/// No money enters a province's accounts until it has chosen between the ledger and its own book (rule
+/// `outside-choice`).
 pub const KEEPING_IS_CHOSEN: u16 = 9;
 
 /// The ledger knows the fingerprints of the pseudonymisation keys (rule `person-key`).
@@ -301,17 +304,21 @@ pub const EXPORT_DIGESTS: u16 = 9;
 /// The ledger notes the time at which a person's areas change, so that a load can tell an outdated row.
 pub const MOVE_TIMES: u16 = 9;
 
-/// An undoing takes no more than its relation was given, and after a week has the conditions of a new payment. Only a revision
-/// raises a bill that has revisions (rules `reversal-within-quota`, `reversal-after-a-week` and `bill-revision`).
+/// Undoing a refund takes no more than its relation was granted, and after a week must meet the conditions of
+/// a new payment. A bill that has revisions can be raised only by a revision (rules `reversal-within-quota`,
+/// `reversal-after-a-week` and `bill-revision`).
 pub const QUOTA_BOUNDS_UNDOING: u16 = 9;
 
-/// A recovery bars new aid only, and takes no cash. Revisions state the aid before recoveries (rule `correction-recovery`).
+/// A recovery blocks only new aid, and never takes cash. Revisions state the aid before recoveries (rule
+/// `correction-recovery`).
 pub const RECOVERIES_ARE_DEDUCTED: u16 = 9;
 
-/// The end of a relation tells the money that returns now from the money that stays frozen (rule `quota-return`).
+/// The event of an ended relation reports separately the money that returns at once and the money that stays
+/// frozen (rule `quota-return`).
 pub const RELEASE_NAMES_RETAINED: u16 = 9;
 
-/// The app pays only an exact tariff, and an insurer's bills stay within it (rules `premium-app` and `premium-bill`).
+/// A premium paid in the app must equal the tariff, and an insurer's bills cannot exceed it (rules
+/// `premium-app` and `premium-bill`).
 pub const TARIFFS_BIND: u16 = 9;
 
 /// A gap between jobs keeps the relations of beneficiaries too, and lasts three months (rule `person-between-jobs`).
@@ -320,7 +327,7 @@ pub const GAPS_KEEP_RELATIONS: u16 = 9;
 /// A new job in the same province is a move (rule `move-new-job`).
 pub const NEW_JOB_IS_A_MOVE: u16 = 9;
 
-/// The keeper of an account stops the account, and not its owner (rule `suspension-account`).
+/// An office that only keeps an account suspends the account, not its owner (rule `suspension-account`).
 pub const KEEPER_STOPS_ACCOUNT: u16 = 9;
 
 // Level 10.
@@ -328,8 +335,8 @@ pub const KEEPER_STOPS_ACCOUNT: u16 = 9;
 /// The ledger notes the exports of every table, and those that have failed (rule `person-export`).
 pub const EXPORT_TABLES: u16 = 10;
 
-/// No binding moves a person who has a relation. In her gap, an insurer may bill her resident premium (rules
-/// `relation-enrolment` and `person-between-jobs`).
+/// A binding moves nobody who has a relation. Between jobs, an insurer may bill a person's resident premium
+/// (rules `relation-enrolment` and `person-between-jobs`).
 pub const BINDINGS_KEEP_RELATIONS: u16 = 10;
 
 /// A stopped resident insurance that continues in the same province is a move (rule `move-new-job`).
@@ -338,16 +345,18 @@ pub const RESIDENTS_MOVE: u16 = 10;
 /// Every new premium needs a tariff with an amount (rule `premium-kinds`).
 pub const PREMIUMS_NEED_TARIFF: u16 = 10;
 
-/// No move turns a suspension from below level 9 into a stop of the account (rule `suspension-account`).
+/// A move does not turn a person's suspension from below level 9 into the account's (rule
+/// `suspension-account`).
 pub const SUSPENSIONS_KEEP_KIND: u16 = 10;
 
-/// No undoing raises a month's direct aid above the highest limit of that month (rule `direct-month`).
+/// Undoing a refund never raises a month's direct aid above that month's highest limit (rule `direct-month`).
 pub const LIMITS_BOUND_UNDOING: u16 = 10;
 
-/// A recovery can be withdrawn at any age, and the area owes what cannot be taken again (rule `correction-withdrawal`).
+/// A recovery of any age can be withdrawn. The area owes the institution what cannot be taken from the donors
+/// again (rule `correction-withdrawal`).
 pub const WITHDRAWALS: u16 = 10;
 
-/// The ledger notes why a revision has raised no aid (rule `payment-reasons`).
+/// The ledger records why a revision that asked for more aid did not get it (rule `payment-reasons`).
 pub const REVISION_REASONS: u16 = 10;
 
 /// The end of a relation notes how much of its quota returns late (rule `quota-money`).
@@ -357,8 +366,9 @@ pub const RELATION_MONEY: u16 = 10;
 /// and `restore-sums`).
 pub const CHECKLISTS: u16 = 10;
 
-/// A cancellation that is unanswered again claims no money that was spent meanwhile (rule `retention-unanswered`).
+/// A cancellation that becomes unanswered again does not reserve money that was spent in the meantime (rule
+/// `retention-unanswered`).
 pub const CLAIMS_NEED_MONEY: u16 = 10;
 
-/// Nodes take a gift from a member of staff only through a desk, which has the approver.
+/// Staff can set a quota or allow direct aid only through a desk, which enforces two-person approval.
 pub const GIFTS_AT_DESKS: u16 = 10;

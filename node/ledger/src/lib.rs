@@ -1,8 +1,8 @@
 //! The rules of the ledger: who may spend whose medical-insurance account, and how much of it.
 //!
-//! The crate is one pure function, [`apply()`]. It takes the [`State`], the position and time of a
-//! log entry, and the entry's transactions. It changes the state and returns one [`Answer`] for
-//! each transaction. The same log therefore leads to the same state on every node.
+//! The crate is one pure function, [`apply()`]. It takes the [`State`], the position and time of a log entry,
+//! and the entry's transactions. It changes the state and returns one [`Answer`] for each transaction. The
+//! same log therefore leads to the same state on every node.
 //!
 //! ```
 //! use ledger::command::Policy;
@@ -29,21 +29,17 @@
 //!
 //! Every rule keeps these promises:
 //!
-//! * It checks everything first, in the order of [`Refusal`]. Then it writes, and never refuses
-//!   after that.
-//! * It neither creates nor destroys money. [`audit()`] proves this for any state. Amounts are
-//!   whole [`Fen`].
-//! * A [`Refusal`] is a result like any other. It is decided in the log and remembered under the
-//!   request id.
-//! * The time is the [`Stamp`] of the entry. It runs backwards only when the nation sets it back.
+//! * It checks everything first, in the order of [`Refusal`]. Then it writes, and never refuses after that.
+//! * It neither creates nor destroys money. [`audit()`] proves this for any state. Amounts are whole [`Fen`].
+//! * A [`Refusal`] is a result like any other. It is decided in the log and remembered under the request id.
+//! * The time is the [`Stamp`] of the entry. It runs backwards only when the national agency sets it back.
 //!
-//! The crate has no clock, no random numbers, no input or output, no threads and no floats. It is
-//! `no_std`, so the compiler enforces most of that.
+//! The crate has no clock, no random numbers, no input or output, no threads and no floats. It is `no_std`,
+//! so the compiler enforces most of that.
 //!
-//! Read [`rules`] for the requests and [`decision`] for the answers, then a rule such as
-//! [`rules::SetQuota`]. [`state`] has the records and [`query`] has the queries on them.
-//! [`level`] says which rules came with which rule level.
-//! `docs/rules.md` states all rules by topic. Comments and test scripts cite their ids.
+//! Read [`rules`] for the requests and [`decision`] for the answers, then a rule such as [`rules::SetQuota`].
+//! [`state`] has the records and [`query`] has the queries on them. [`level`] says which rules came with
+//! which rule level. `docs/rules.md` states all rules by topic. Comments and test scripts cite their ids.
 #![no_std]
 #![deny(missing_docs)]
 

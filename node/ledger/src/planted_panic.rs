@@ -1,11 +1,12 @@
-//! A bug for the tests of what follows a panic. Only their build has the debug assertions that it needs.
+//! A deliberate panic, for tests of how nodes recover from one. It exists only in builds with debug
+//! assertions.
 
 use crate::id::Reference;
 
 /// True if this build has the bug.
 pub const IS_PLANTED: bool = cfg!(debug_assertions);
 
-/// The bill whose payment, or the search for it, panics.
+/// The bill number that triggers the panic when it is paid or looked up.
 pub const BILL: &str = "PLANTED-PANIC";
 
 /// Panics for that bill, if this build has the bug.

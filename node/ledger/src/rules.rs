@@ -1,7 +1,8 @@
-//! The rules of the ledger. Each verb has a file of its own, and so has each step that verbs share.
+//! The rules of the ledger. Each transaction type has a file of its own, and so has each step that several of
+//! them share.
 //!
-//! A verb such as [`SetQuota`] is a struct with the request's parameters. It implements `TransactionType`,
-//! which says who may send the request, and what it does:
+//! A transaction type such as [`SetQuota`] is a struct with the request's parameters. It implements
+//! `TransactionType`, which says who may send the request, and what it does:
 //!
 //! ```text
 //! impl Verb for ActivateWallet {
@@ -20,14 +21,15 @@
 //! }
 //! ```
 //!
-//! A rule first checks everything, in the order of [`Refusal`]. Then it writes, and never refuses
-//! after that. `docs/rules.md` lists the rules by topic. The comments here cite their ids, such as rule `refund-order`.
+//! A rule first checks everything, in the order of [`Refusal`]. Then it writes, and never refuses after that.
+//! `docs/rules.md` lists the rules by topic. The comments here cite their ids, such as rule `refund-order`.
 //!
 //! Read `activate_wallet` first, then `settle` and `pay`.
 //!
 //! # Shared steps
 //!
-//! These files have no verb. They hold steps of the rules, and the head of each names the verbs that use it.
+//! These files define no transaction type. They hold steps of the rules, and the head of each names the
+//! transaction types that use it.
 //!
 //! | File | Job |
 //! |---|---|
@@ -47,7 +49,7 @@
 //! | `quota` | the raising and the expiry of a quota |
 //! | `refunding` | the steps of a refund, for `refund`, `reverse`, `recover` and others |
 //! | `release` | the end of relations and of proposals |
-//! | `retention` | money that stays within reach while its refund may be undone |
+//! | `retention` | refunded money that is retained while the refund may be undone |
 //! | `tally` | the statistics of payments and refunds |
 //! | `transfer` | the states and deadlines of a transfer to another province |
 //! | `undo_refund` | the undoing of a refund |
@@ -78,7 +80,7 @@ mod transfer;
 mod undo_limits;
 mod undo_refund;
 
-// One file for each verb.
+// One file for each transaction type.
 mod abandon_transfer;
 mod accept_offer;
 mod accept_relation;
@@ -200,8 +202,8 @@ pub struct Transaction {
     pub caller: Caller,
     /// The transaction is refused if ledger time has passed this moment.
     pub not_after: Option<Stamp>,
-    /// Unused bytes of the sender. From `level::IGNORED_SIGNATURES` on, nodes leave them out of the log,
-    /// unless a seal covers them.
+    /// Bytes from the sender that no rule uses. From `level::IGNORED_SIGNATURES` on, nodes leave them out of
+    /// the log, unless a sender signature covers them.
     pub signature: Vec<u8>,
     /// The request itself.
     pub call: Call,
@@ -215,8 +217,9 @@ pub(crate) trait TransactionType {
     /// True if this caller may send the request, as far as the transaction itself shows.
     fn permits(&self, caller: &Caller) -> bool;
 
-    /// True if this caller may send the request on behalf of the usual one, from [`level::AGENCY_COUNTERS`]
-    /// on. Most are agencies that act for a person at their service counter (rule `rights-counter`).
+    /// True if this caller may send the request on behalf of its usual caller, from
+    /// [`level::AGENCY_COUNTERS`] on. Usually, an agency acts for a person at its service counter (rule
+    /// `rights-counter`).
     fn permits_on_behalf(&self, _caller: &Caller) -> bool {
         false
     }
@@ -229,8 +232,8 @@ pub(crate) trait TransactionType {
         true
     }
 
-    /// The lowest rule level that has this verb. Nodes with an older program could not decode the request, so
-    /// it is proposed only once this level is in force.
+    /// The lowest rule level that has this transaction type. Nodes with an older program could not decode the
+    /// request, so it is proposed only once this level is in force.
     fn level(&self) -> u16 {
         level::GENESIS
     }
@@ -250,15 +253,15 @@ macro_rules! transaction_types {
         pub enum Call { $($name($name),)* }
 
         impl Call {
-            /// The names of all verbs, in the order of their numbers.
+            /// The names of all transaction types, in the order of their numbers.
             pub const NAMES: &[&str] = &[$(stringify!($name),)*];
 
-            /// The name of the verb.
+            /// The name of the transaction type.
             pub fn name(&self) -> &'static str {
                 match self { $(Call::$name(_) => stringify!($name),)* }
             }
 
-            /// The lowest rule level that has this verb.
+            /// The lowest rule level that has this transaction type.
             pub fn level(&self) -> u16 {
                 self.payload().level()
             }
@@ -379,7 +382,6 @@ pub(crate) fn ensure_none(reasons: &[Option<Refusal>]) -> RuleResult<()> {
     }
 }
 
-/// The result of a rule with one event.
 fn done(event: Event) -> RuleResult {
     Ok(Events::from([event]))
 }

@@ -17,7 +17,7 @@
 //!
 //! * After an entry, the bytes of all changed records are hashed together with the previous digest. So nodes
 //!   can compare their states by 32 bytes.
-//! * A forecast applies a transaction and then rolls its changes back.
+//! * A dry run applies a transaction and then rolls its changes back.
 //! * A checkpoint writes only the dirty [`Part`]s. [`State::begin_image`] fixes the moment, and entries can
 //!   be applied while [`State::take_image`] returns the parts.
 //!
@@ -151,9 +151,9 @@ pub type RefundNo = RecordNo<RefundRecord>;
 pub type ObligationNo = RecordNo<[ObligationRecord; Use::ALL.len()]>;
 /// The number of a transfer to another province.
 pub type CaseNo = RecordNo<CaseRecord>;
-/// The number of consecutive decisions with the same sender.
+/// The record number of a run of consecutive decisions with the same sender.
 pub type SubmissionNo = RecordNo<SubmissionRecord>;
-/// The number of a name, a serial number or a member of staff.
+/// The record number of a sender's name, certificate serial number or member of staff.
 pub type SenderKeyNo = RecordNo<SenderKeyRecord>;
 
 /// An index of the records of each person, the newest first.
@@ -193,9 +193,9 @@ pub struct State {
     pub(crate) replays_0_4_0: bool,
     /// Scratch space for encoding.
     pub(crate) buffer: Vec<u8>,
-    /// The ledger's own record for the pending image, until it is taken.
+    /// The ledger's own record as of the pending checkpoint image, until the node takes it.
     pending_ledger_part: Option<Part>,
-    /// True from the beginning of an image until it is stored.
+    /// True from the start of a checkpoint image until it is stored.
     is_image_pending: bool,
 
     // Tables. Each has a line in `schema::TABLE_SPECS`.
@@ -205,8 +205,8 @@ pub struct State {
     pub areas: Map<Area, AreaRecord>,
     /// Designated institutions.
     pub institutions: Table<Institution, InstitutionRecord>,
-    /// Insured persons with their personal accounts, mostly by their first ids. Only [`State::find_person`] knows
-    /// to whom an id leads.
+    /// Insured persons with their personal accounts, mostly keyed by their first ids. Ids can change, so look
+    /// persons up with [`State::find_person`].
     pub persons: Table<Person, PersonRecord>,
     /// Relations, from their proposal on.
     pub relations: Table<RelationId, RelationRecord>,
@@ -263,9 +263,9 @@ pub struct State {
     pub mergers: Map<Area, MergerRecord>,
     /// The senders of decisions.
     pub submissions: Table<Position, SubmissionRecord>,
-    /// The names, serial numbers and members of staff in them.
+    /// The names, serial numbers and staff of senders.
     pub sender_keys: Table<SenderKey, SenderKeyRecord>,
-    /// What the cluster refuses. There is one record at most.
+    /// The cluster's security restrictions. There is one record at most.
     pub restrictions: Map<(), RestrictionsRecord>,
     /// The highest revision of each bill that has any.
     pub revisions: Table<(Issuer, Reference), RevisionRecord>,
@@ -279,7 +279,7 @@ pub struct State {
     pub person_keys: Map<(), Vec<KeyFingerprint>>,
     /// The bills that institutions have reported as lost, with the time of the report.
     pub lost_bills: EvictableMap<(Institution, Reference), Stamp>,
-    /// The payments of a premium that stand beside the one in `premiums` (rule `premium-bill`).
+    /// Further unrefunded payments of a premium, besides the one in `premiums` (rule `premium-bill`).
     pub further_premiums: EvictableMap<(PersonNo, Premium, u16), Vec<PaymentNo>>,
     /// What each province or area has reported about each table. [`State::export`] reads it.
     pub export_reports: Map<(crate::command::Caller, crate::command::ExportTable), ExportRecord>,
@@ -287,7 +287,7 @@ pub struct State {
     pub debts: Map<PaymentNo, DebtRecord>,
     /// The changes of those debts, by the position of their decision.
     pub debt_changes: Map<Position, DebtChange>,
-    /// The last revision of each bill that has asked for more aid, and has moved no money.
+    /// For each bill, the last revision that asked for more aid and got none.
     pub shortfalls: EvictableMap<(Issuer, Reference), Shortfall>,
     /// The programs of provinces and areas that repeat their work after a restore, by their names.
     pub program_reports: Map<(crate::command::Caller, Reference), ProgramReport>,
@@ -350,7 +350,8 @@ impl State {
         State::default()
     }
 
-    /// Computes the next digests as this version of the program did, to check a log that it has archived.
+    /// Computes the following digests as the program's release `version` did, to verify a log that it has
+    /// archived.
     ///
     /// Only 0.4.0 differs from the others: it has [`level::RELEASE_TOUCHES_DONOR`] at every level.
     pub fn replay_as(&mut self, version: &str) {

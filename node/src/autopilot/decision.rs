@@ -36,7 +36,7 @@ impl fmt::Display for Action {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Decision {
     pub action: Option<Action>,
-    /// The voters that are due for replacement, and whose place no learner can take.
+    /// The voters that are due for replacement, but that no learner can replace.
     pub without_candidate: BTreeSet<NodeId>,
 }
 
@@ -49,7 +49,7 @@ pub(crate) fn decide(settings: &AutopilotSettings, history: &History) -> Decisio
         return Decision { action: Some(Action::HandOver { to }), ..Decision::default() };
     }
     if status.joint {
-        // The second step of a change follows the first at once, unless something has come in between.
+        // The second step of a joint change follows the first at once, unless the change was interrupted.
         let is_interrupted = status.is_membership_inherited() || is_settled;
         let is_committed = status.membership.is_some_and(|at| at.index <= status.committed);
         let action = (is_interrupted && is_committed).then_some(Action::Finish);
@@ -74,8 +74,8 @@ pub(crate) fn decide(settings: &AutopilotSettings, history: &History) -> Decisio
     decision
 }
 
-/// A voter that was replaced may come back and win an election before the change is finished. It hands over, because it
-/// would otherwise lead as a learner.
+/// The voter to transfer leadership to, if this leader is being replaced. A replaced voter may come back and
+/// win an election before the change is finished, and would then lead as a learner.
 fn successor_of_outgoing_leader(settings: &AutopilotSettings, history: &History) -> Option<NodeId> {
     let status = history.status();
     if status.voters.contains(&status.node) {
@@ -86,7 +86,8 @@ fn successor_of_outgoing_leader(settings: &AutopilotSettings, history: &History)
     sound.copied().max_by_key(|voter| settings.lead_priority(*voter))
 }
 
-/// The steady learner that should get a voter's place: first by the fewest voters in its province, then by its priority.
+/// The best learner to replace a voter: steadily healthy, from the province with the fewest voters, and then
+/// by priority.
 fn best_candidate(settings: &AutopilotSettings, history: &History, absent: NodeId) -> Option<NodeId> {
     let voters = &history.status().voters;
     let other_voters_beside = |learner: NodeId| {
@@ -95,7 +96,7 @@ fn best_candidate(settings: &AutopilotSettings, history: &History, absent: NodeI
             .filter(|voter| **voter != absent && province_code(**voter) == province_code(learner))
             .count()
     };
-    // Payments would stop with the loss of a province that has half of the voters.
+    // No province may get half of the voters, because its loss would stop payments.
     let makes_province_vital = |learner: NodeId| {
         province_code(learner) != province_code(absent)
             && (other_voters_beside(learner) + 1) * 2 >= voters.len()
@@ -109,7 +110,8 @@ fn best_candidate(settings: &AutopilotSettings, history: &History, absent: NodeI
 
 /// The steady voter with the highest priority, if that is above the leader's.
 fn better_leader(settings: &AutopilotSettings, history: &History) -> Option<NodeId> {
-    // The reason why the last leader went may still hold, be it an operator's wish or a fault that shows only under the lead.
+    // The reason for the last change of leader may still hold: an operator's choice, or a fault that shows
+    // only on a leader.
     if history.was_lead_lost_within(settings.cooldown()) {
         return None;
     }

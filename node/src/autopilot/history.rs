@@ -10,7 +10,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The longest time between two samples of one history. After a longer one, the leader itself was held up.
+/// The longest time between two samples of one history. A longer gap means that the leader itself was
+/// stalled.
 const MAX_SAMPLE_GAP: Duration = Duration::from_secs(5);
 /// The warnings that do not keep a node from voting or leading. All others do, also those of later versions.
 const HARMLESS_WARNINGS: [Warning; 7] = [
@@ -31,8 +32,8 @@ pub(crate) type Reports = BTreeMap<NodeId, pb::NodeStatusResponse>;
 pub(super) enum Condition {
     /// The cluster cannot count on it: it does not acknowledge the leader, is far behind, or is unfit.
     Absent,
-    /// It takes part, but has a warning, gives no status, or has no link to a voter that takes part. It keeps its vote, and
-    /// is given nothing.
+    /// It takes part, but has a warning, gives no status, or has no link to a voter that takes part. It keeps
+    /// its vote, but is neither promoted nor made leader.
     Impaired,
     /// It has caught up, is fit, and has no warning about its disk, its files or its clock.
     Sound,
@@ -81,7 +82,7 @@ impl Condition {
 struct Streak {
     condition: Condition,
     since: Instant,
-    /// The time of its start, if it has reported its status.
+    /// The member's start time, if it has reported its status.
     started_at: Option<prost_types::Timestamp>,
 }
 
@@ -95,7 +96,7 @@ pub(crate) struct History {
     /// The time of the first sample with the current membership.
     membership_since: Instant,
     streaks: BTreeMap<NodeId, Streak>,
-    /// The shortest time since a running node has lost the lead or given it up.
+    /// The time since any running node last lost or gave up leadership.
     lead_lost_ago: Option<Duration>,
 }
 
@@ -141,7 +142,7 @@ impl History {
         &self.status
     }
 
-    /// True if another member has had a condition for at least so long.
+    /// True if another member has been in this condition for at least `time`.
     pub(super) fn has_been(&self, node: NodeId, condition: Condition, time: Duration) -> bool {
         self.streaks
             .get(&node)

@@ -1,7 +1,7 @@
-//! The settings of the autopilot, and their place in the membership.
+//! The settings of the autopilot, which are stored in the Raft membership.
 //!
-//! Each member that may vote carries its part of them. So they are replicated and stored like the members themselves, a
-//! removed node takes its part with it, and no action can follow from settings that were changed meanwhile.
+//! Each member that may vote carries its part of the settings. So they are replicated and stored with the
+//! membership, a removed node's part disappears with it, and no action can be based on outdated settings.
 
 use crate::raft::{Eligibility, Member, NodeId};
 use proto::v1 as pb;
@@ -46,7 +46,7 @@ impl AutopilotSettings {
         self.may_vote.get(&node).copied().unwrap_or(0)
     }
 
-    /// The time for which the lead stays where it is, after a running node has lost it or given it up.
+    /// How long the autopilot leaves leadership alone after a running node has lost it or given it up.
     pub fn cooldown(&self) -> Duration {
         self.steady_for * COOLDOWN_FACTOR
     }

@@ -30,7 +30,8 @@ pub(crate) struct AutopilotStatus {
 }
 
 impl AutopilotStatus {
-    /// Notes if the node leads, and returns the time since it last lost the lead. New settings begin without that time.
+    /// Records whether the node leads, and returns the time since it last lost leadership. A change of the
+    /// settings clears that time.
     pub fn observe_lead(&mut self, now: Instant, status: &RaftStatus) -> Option<Duration> {
         let settings = AutopilotSettings::of(&status.members);
         if settings != self.settings {

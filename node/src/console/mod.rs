@@ -91,7 +91,7 @@ pub(crate) async fn serve(
     listener::serve(routes, connections, WINDOW_BYTES, services.response_budgets(), stop).await;
 }
 
-/// The page that checks receipts. It has a stricter policy of its own, and its scripts are inside.
+/// The page that checks receipts. It has inline scripts, and its own stricter content security policy.
 async fn receipt_page(shared: &Arc<Shared>) -> Response {
     let Some(witnesses) = shared.tasks.heads.witnesses().await else {
         let message = "this node does not know the keys of all nodes yet: try again in a minute\n";

@@ -20,7 +20,7 @@ pub fn page(witnesses: &str) -> String {
         "provinces": between(PROVINCES, "`", "`").trim(),
         "messages": messages("gongji.v1.Decision"),
     });
-    // Data must not end its element.
+    // Escape `<`, so that the data cannot close its HTML element.
     let data = data.to_string().replace('<', "\\u003c");
     let hash = |text: &str| format!("'sha256-{}'", BASE64_STANDARD.encode(sha256(text.as_bytes())));
     let script = hash(between(PAGE, "<script type=\"module\">", "</script>"));

@@ -13,9 +13,9 @@ use std::collections::BTreeMap;
 
 /// The number of seconds that are shown.
 pub(crate) const ACTIVITY_SECONDS: u64 = 120;
-/// The number of seconds in which payments count by province.
+/// The window for payments by province, in seconds.
 const PROVINCE_SECONDS: u64 = 30;
-/// The number of seconds in which mutual aid counts.
+/// The window for flows of mutual aid between provinces, in seconds.
 const FLOW_SECONDS: u64 = 60;
 /// The maximum number of payments that are counted under one lock of the ledger, which keeps entries from being applied.
 const PAYMENTS_PER_LOCK: usize = 10_000;

@@ -29,14 +29,14 @@ use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
 use time::OffsetDateTime;
 
-/// The folder of the trail in the data directory.
+/// The folder of the audit log in the data directory.
 const FOLDER: &str = "trail";
 /// The number of days that are kept. The law asks for six months.
 const RETENTION_DAYS: usize = 200;
 /// The action that a node records with its first signature after a start.
 const FIRST_SIGNATURE: &str = "sign the trail";
 
-/// The administration log of a node.
+/// The audit log of a node.
 #[derive(Debug)]
 pub struct AuditLog {
     data_dir: PathBuf,
@@ -70,7 +70,7 @@ struct DayFile {
     lines: u64,
 }
 
-/// The last line of the trail.
+/// The last line of the audit log.
 struct LastLine {
     day: String,
     number: u64,
@@ -103,8 +103,8 @@ impl AuditLog {
         self.write_or_log_error(who, what, outcome);
     }
 
-    /// Notes that a reader is shown records, such as those of `person UUID`. It touches no file, so the ledger may be
-    /// locked meanwhile. [`AuditLog::write_accesses`] must follow.
+    /// Notes that a reader is shown records, such as those of `person UUID`. It does no I/O, so it may be
+    /// called under the ledger's lock. [`AuditLog::write_accesses`] must follow.
     pub fn note_access(&self, who: &str, kind: LookKind, subject: &str) {
         let mut looks = self.looks.lock();
         if let Some(what) = looks.count(clock::now().0 / looks::PERIOD_MS, who, kind, subject) {
@@ -129,8 +129,8 @@ impl AuditLog {
         }
     }
 
-    /// Syncs the trail and signs its last line, unless that is signed already. `origin` names the ledger.
-    /// Returns false while the node has no key. This blocks on the disk, but no writer of a line waits for it.
+    /// Syncs the audit log and signs its last line, unless that is signed already. `origin` names the ledger.
+    /// Returns false while the node has no key. This blocks on the disk, but does not block writers.
     pub(crate) fn sign_end(&self, origin: &str, node: u64) -> Result<bool, Fault> {
         let mut signed = self.signed.lock();
         let Some(secret) = read_secret(&self.data_dir, origin, node)? else { return Ok(false) };
@@ -207,7 +207,7 @@ impl AuditLog {
             _ => day,
         };
         let path = day_file(&self.folder, &day);
-        // A signature syncs only the file of its own day.
+        // Sync the previous day's file, because signing syncs only the current one.
         if let Some(earlier) = newest.filter(|newest| *newest != path) {
             sync(&earlier)?;
         }
@@ -232,8 +232,8 @@ fn sync(path: &Path) -> std::io::Result<()> {
     host::sync_data(&File::open(path)?, path)
 }
 
-/// Reads the file of a day that may get more lines. One with unreadable sectors is kept as evidence, and a copy takes
-/// its place. The lost lines break the chain of the copy.
+/// Reads a day's file before appending to it. A file with unreadable sectors is kept as evidence, and
+/// replaced by a copy whose hash chain breaks at the lost lines.
 fn read_to_continue(day: &Path) -> std::io::Result<Vec<u8>> {
     let salvaged = files::salvage(day)?;
     if salvaged.has_lost_bytes {
@@ -296,7 +296,7 @@ pub fn read(data_dir: &Path) -> Result<(Vec<String>, Option<String>), Fault> {
     Ok((lines, broken))
 }
 
-/// True if a line says that the node has signed the trail.
+/// True if a line says that the node has signed the audit log.
 pub fn mentions_signature(line: &str) -> bool {
     line.contains(FIRST_SIGNATURE)
         && serde_json::from_str::<Value>(line).is_ok_and(|line| line["what"] == FIRST_SIGNATURE)

@@ -37,7 +37,7 @@ impl Default for CallTimes {
 }
 
 impl CallTimes {
-    /// Adds a call. Methods that do not exist are left out, because callers could invent them without end.
+    /// Records a call. Unknown methods are left out, because callers could create unlimited labels.
     pub(crate) fn add(&self, method: &str, code: Code, latency: Duration) {
         if code != Code::Unimplemented {
             let labels = CallLabels { method: method.to_owned(), code: CodeLabel(code) };

@@ -66,7 +66,7 @@ pub(crate) struct Stalls {
     pub read_index: StallDetector,
     /// Stalled while the leader itself reports that it applies or commits nothing.
     pub leader: StallDetector,
-    /// Stalled while this node and the voters that call it are no majority.
+    /// Stalled while this node and the voters that call it do not form a majority.
     pub inbound_calls: StallDetector,
     /// Stalled while committed entries are not applied.
     pub apply: StallDetector,
@@ -78,7 +78,7 @@ pub(crate) struct Stalls {
     pub read: StallDetector,
     /// Stalled while a survey of the disk and the ledger does not finish.
     pub survey: StallDetector,
-    /// On the leader: counts the samples since its election. That is no fault.
+    /// On the leader: counts the samples since its election. This is a timer, not a fault.
     pub tenure: StallDetector,
 }
 
@@ -114,13 +114,13 @@ pub(crate) struct Facts {
     pub is_barred: bool,
     /// A snapshot is being verified or installed. Votes wait meanwhile.
     pub is_installing: bool,
-    /// A snapshot arrives, or did so lately.
+    /// A snapshot is being received, or was recently.
     pub is_receiving: bool,
     /// The node regards itself as the leader, but its lease has expired.
     pub has_lost_quorum: bool,
 }
 
-/// The verdict. Of several reasons, it names the one that explains the others.
+/// The node's fitness. If several faults apply, returns the one that causes the others.
 pub(crate) fn verdict(facts: Facts, stalls: &Stalls) -> Fitness {
     let has_leader = stalls.read_index.stalled_samples < STALL_SAMPLES / 2;
     let waits_for_snapshot = facts.is_receiving && (stalls.apply.is_stalled() || !has_leader);
@@ -149,7 +149,8 @@ pub(crate) fn verdict(facts: Facts, stalls: &Stalls) -> Fitness {
     }
 }
 
-/// The reason for people, with the next step. None for a node that is fit, or reports no verdict.
+/// A readable reason why a node is unfit, with the next step. None for a node that is fit, or reports no
+/// verdict.
 pub(crate) fn reason(fitness: Fitness) -> Option<&'static str> {
     Some(match fitness {
         Fitness::Unspecified | Fitness::Fit => return None,

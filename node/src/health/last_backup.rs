@@ -1,20 +1,21 @@
 //! The times of the ledger's last backup and archives.
 //!
-//! Any node may be told of one. So nodes tell one another, and each of them remembers the times in
-//! files of its data directory.
+//! A backup service may report to any node. So nodes pass the times on to one another, and each stores them
+//! in its data directory.
 
 use ledger::Stamp;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// A time that is further ahead comes from a wrong clock, and must not hide all later ones.
+/// How far a reported time may be in the future. A later one comes from a wrong clock, and would hide all
+/// later reports.
 const MAX_AHEAD_MS: u64 = 60_000;
 
 /// What backup services have confirmed.
 #[derive(Debug)]
 pub(crate) struct Confirmations {
-    /// A stored and verified backup, of anybody.
+    /// A stored and verified backup, whoever made it.
     pub backup: LastTime,
     /// A successful run of the national service.
     pub archive: LastTime,

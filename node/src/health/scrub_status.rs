@@ -11,7 +11,7 @@ pub(crate) enum ScrubTarget {
     State(state::ScrubTarget),
     /// One file of the Raft log.
     Log(PathBuf),
-    /// The tree of hashes, with the node's key and its last signed head.
+    /// The Merkle tree, with the node's key and its last signed head.
     Tree,
     /// `VERSION`, `VOTE` and `MEMBERS`.
     Identity,

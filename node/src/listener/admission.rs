@@ -48,7 +48,7 @@ pub(crate) struct LimitedRoutes {
     buffers: Budget,
     /// The memory for answers, in bytes. None at the port for nodes.
     answers: Option<Budget>,
-    /// A client needs its turn here to have a long message converted to JSON.
+    /// The queues that limit concurrent conversions of long messages to JSON.
     pub(crate) conversions: Arc<GroupQueues>,
     max_message_bytes: usize,
     call_times: CallTimes,
@@ -138,7 +138,7 @@ impl LimitedRoutes {
         LimitedRoutes { answers: Some(answers), ..self }
     }
 
-    /// The budgets that pay for the unread responses of these services.
+    /// The budgets to which unread responses of these services are charged.
     pub(crate) fn response_budgets(&self) -> Option<ResponseBudgets> {
         Some(ResponseBudgets { results: self.buffers.clone(), answers: self.answers.clone()? })
     }
@@ -155,8 +155,8 @@ impl LimitedRoutes {
         }
     }
 
-    /// A client may write anything into its path, so only the methods of the API are named. Commands and pages ask for the
-    /// status without knowing whether they may.
+    /// Records a forbidden call. Only known methods are named, because a client controls the path. `Status`
+    /// is left out, because commands and pages call it without knowing whether they may.
     fn record_forbidden(&self, identity: Option<&Identity>, path: &str) {
         let Some((log, identity)) = self.audit_log.as_ref().zip(identity) else { return };
         let is_known = path.trim_start_matches('/').split_once('/').is_some_and(|(service, name)| {
@@ -168,7 +168,7 @@ impl LimitedRoutes {
         }
     }
 
-    /// Begins the record of a call for the administration log, if it needs one.
+    /// Begins the record of a call for the audit log, if it needs one.
     fn begin_admin_call(&self, identity: Option<&Identity>, origin: Origin, path: &str) -> Option<AdminCall> {
         let audit_log = self.audit_log.as_ref()?;
         let identity = identity?;
@@ -274,7 +274,8 @@ pub(crate) fn answers_full() -> Status {
     status::status(Reason::Overloaded, "too many long answers are being read")
 }
 
-/// True if a method answers with one message, and decides no transaction. Streams have reserved their memory.
+/// True if a method answers with one message, and submits no transaction. Streams reserve their memory
+/// separately.
 fn is_single_answer(path: &str) -> bool {
     let method = path.trim_start_matches('/').split_once('/').and_then(|(service, name)| {
         wire::json::POOL.get_service_by_name(service)?.methods().find(|method| method.name() == name)

@@ -234,7 +234,7 @@ impl GroupQueues {
     }
 }
 
-/// A client may use the units of this much time in one burst.
+/// The burst size of a rate limit, as the time in which its units accrue.
 const MAX_BURST: Duration = Duration::from_secs(10);
 
 /// A rate limit for each client, in units per second, with bursts up to [`MAX_BURST`].

@@ -2,14 +2,15 @@
 
 use client::trust::{Job, Name};
 
-/// Clients that do the same kind of work. A certificate with several names belongs to the last of their groups.
+/// Clients that do the same kind of work. A certificate with several names belongs to the matching group that
+/// is listed last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Group {
     /// Hospitals and pharmacies.
     Institutions,
     /// The agencies of areas, members of staff and their desks, readers, loaders and auditors.
     Desks,
-    /// The nation and the provinces, with their gateways and bridges.
+    /// The national agency and the provinces, with their gateways and bridges.
     Provinces,
     App,
     /// Operators, who also take the backups.

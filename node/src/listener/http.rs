@@ -25,8 +25,8 @@ const MAX_CONCURRENT_STREAMS: u32 = 1_024;
 /// The idle timeout of an HTTP/1.1 connection. Programs of hospitals keep
 /// theirs open, and some cannot cope with a connection that ends just when they need it.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(3_600);
-/// HTTP/1.1 and HTTP/2 take no further frame of a client's response while they hold this much of it. It also limits
-/// the head of an HTTP/1.1 request.
+/// The send buffer for a client's response. While it is full, HTTP/1.1 and HTTP/2 take no further frame. It
+/// also limits the head of an HTTP/1.1 request.
 const SEND_BUFFER_BYTES: usize = 128 << 10;
 
 /// Serves requests until `stop`, and then drains those in flight. `window_bytes` is the flow-control window
@@ -67,7 +67,8 @@ pub(crate) async fn serve<S, B>(
     let graceful = GracefulShutdown::new();
     let mut connections = pin!(connections.take_until(stop));
     while let Some(connection) = connections.next().await {
-        // Only the connection's own task takes the lock. That costs less than a clone for each request.
+        // Only the connection's own task locks the service, which is cheaper than cloning it for each
+        // request.
         let info = connection.info.clone();
         let service = Mutex::new(service.clone());
         let unread = Arc::new(UnreadFrames::default());

@@ -138,7 +138,7 @@ pub(crate) struct ConnectionInfo {
 }
 
 impl ConnectionInfo {
-    /// The other end if it has a certificate.
+    /// The info of a connection whose other end has a certificate.
     pub(crate) fn of_holder(origin: Origin, holder: Arc<Holder>) -> ConnectionInfo {
         ConnectionInfo { origin: origin.with_certificate(&holder), identity: Identity::Named(holder) }
     }

@@ -29,11 +29,11 @@ pub(super) fn is_submission(path: &str) -> bool {
         .any(|start| path.starts_with(start))
 }
 
-/// The budgets that pay for unread responses, in bytes.
+/// The budgets to which unread responses are charged, in bytes.
 #[derive(Clone, Debug)]
 pub(crate) struct ResponseBudgets {
-    /// For the results of transactions. They have nothing to do with the answers, so that readers who hang cannot
-    /// keep payments out.
+    /// For the results of transactions. This budget is separate, so that stalled readers cannot block
+    /// payments.
     pub(super) results: Budget,
     /// For all other responses.
     pub(super) answers: Budget,

@@ -1,7 +1,8 @@
-//! Verifies entries that another node has sent for a gap of the journal, and fills the hole of the tree with them.
+//! Verifies entries that another node has sent for a gap of the journal, and fills the hole in the Merkle
+//! tree with them.
 //!
-//! The tree has grown past the gap with hashes on which a majority of the voters agreed. So one of its later roots, the
-//! *anchor*, vouches for every entry in the gap, and no sender has to be trusted:
+//! The tree has grown past the gap with hashes on which a majority of the voters agreed. So one of its later
+//! roots, the *anchor*, vouches for every entry in the gap, and no sender has to be trusted:
 //!
 //! ```text
 //! the ends before a page + its leaves ──► the root after the page ── consistency proof ──► the anchor
@@ -36,14 +37,15 @@ pub(crate) enum Verifier {
 
 /// The hashes that lead from a page to an anchor, as another node claims them.
 pub(crate) struct PageProof {
-    /// The ends of the tree before the page.
+    /// The tree's partial tiles before the page, one for each level.
     pub(crate) ends: Vec<Vec<TreeHash>>,
     /// The proof that the anchor continues the tree after the page.
     pub(crate) consistency: Vec<TreeHash>,
 }
 
 impl Notary {
-    /// The way to verify the entries up to a log index. None while the tree is still on its way there, which is then urgent.
+    /// How to verify the entries up to a log index. None while the tree has not reached that index, and
+    /// hashing then gets normal priority.
     pub(crate) async fn verifier(self: &Arc<Self>, last: u64) -> Option<Verifier> {
         let Some(leaf) = last.checked_sub(*self.first_index.get()?) else { return Some(Verifier::Checksums) };
         if !self.is_stuck() {

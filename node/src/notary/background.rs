@@ -35,7 +35,7 @@ impl Background {
         let work = Arc::new(work);
         let mut urgent = std::pin::pin!(urgent);
         if urgent.as_mut().now_or_never().is_none() {
-            // A job that waits must not keep the state of a node that stops.
+            // A weak reference, so that a queued job does not keep a stopping node's state alive.
             let weak = Arc::downgrade(&work);
             let (reply, done) = oneshot::channel();
             self.0.try_send(Box::new(move || {

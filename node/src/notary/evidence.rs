@@ -43,7 +43,7 @@ pub(crate) struct Evidence {
 }
 
 impl Evidence {
-    /// Opens the folder of a tree.
+    /// Opens the evidence folder inside the tree's folder.
     pub(super) fn open(tree: &Path) -> Evidence {
         let dir = tree.join("contradictions");
         let parse_name = |(name, _): (String, PathBuf)| {

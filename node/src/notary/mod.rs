@@ -56,11 +56,11 @@ use tree_files::TreeFiles;
 const PAGE_BYTES: usize = 1 << 20;
 /// The timeout for the tree to catch up with the size of a head.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_millis(800);
-/// The tree counts as stuck after more failed attempts in a row.
+/// The number of consecutive failed attempts above which the tree counts as stuck.
 const TOLERATED_FAILURES: u64 = 3;
 /// The file with the last head that this node has signed.
 const SIGNED_HEAD_FILE: &str = "signed";
-/// The step of a fault that is about a read of the tree.
+/// The `step` in the fault for a failed read of the tree.
 const READ_STEP: &str = "read tree";
 /// The kinds of damage to the tree.
 const WRONG_HASH: &str = "a hash is not the one that was written";
@@ -85,10 +85,10 @@ pub(crate) struct Notary {
     pub(crate) evidence: Evidence,
     /// The reason why the tree is not up to date.
     last_error: Mutex<Option<String>>,
-    /// The attempts in a row to extend the tree that have failed, because of an error or of a gap whose hashes too few
-    /// nodes know.
+    /// The number of consecutive failures to extend the tree, because of an error or of a gap whose hashes
+    /// too few nodes know.
     failed_attempts: AtomicU64,
-    /// The first log entry without a valid seal. This node signs no history that contains it.
+    /// The first log entry without a valid sender signature. This node signs no history that contains it.
     unsealed: Arc<Mutex<Option<UnsignedEntry>>>,
     /// The log index of the first leaf, once the tree is opened.
     first_index: OnceLock<u64>,
@@ -131,7 +131,7 @@ struct Tree {
 }
 
 impl Notary {
-    /// Starts the notary of a node. `seals` checks the senders' signatures, if this node needs them. Fails if
+    /// Starts the notary of a node. `seals` checks sender signatures, if this node requires them. Fails if
     /// its thread cannot be started.
     pub(crate) fn start(
         node: NodeId,
@@ -244,7 +244,7 @@ impl Notary {
         let path = self.state.dir().join(SECRET_FILE);
         let stored = files::read(&path)?;
         if stored.as_ref().is_some_and(Vec::is_empty) {
-            // The disk may read the old key again some day.
+            // Keep the unreadable key: the disk may recover.
             let kept = self.state.dir().join("quarantine").join(format!("{SECRET_FILE}-{}", clock::now().0));
             files::rename(&path, &kept)?;
             let damage = Fault::corrupt(path.display(), files::UNREADABLE, "");
@@ -376,8 +376,9 @@ impl Notary {
         self.urgent_until.subscribe().wait_for(|urgent_until| *urgent_until > index).await.ok();
     }
 
-    /// Returns a check for the seals of the entries that this node has not signed yet. Older ones were
-    /// checked before, and their authorities may be gone by the time that a damaged tree is rebuilt.
+    /// Returns a check for the sender signatures of the entries that this node has not signed yet. Older ones
+    /// were checked before, and their certificate authorities may be gone by the time that a damaged tree is
+    /// rebuilt.
     fn signature_check(&self, unsigned_from: u64) -> impl Fn(&JournalRecord) -> Result<(), Fault> + use<> {
         let seals = self.seals.clone();
         let unsealed = self.unsealed.clone();
@@ -399,12 +400,12 @@ impl Notary {
         }
     }
 
-    /// True while this node does not sign, because it cannot verify the seals of an entry.
+    /// True while this node refuses to sign, because it cannot verify the sender signatures of an entry.
     pub(crate) fn doubts(&self) -> bool {
         self.unsealed.lock().is_some()
     }
 
-    /// Ends that doubt if all such entries are among this many leaves.
+    /// Resumes signing if all unverified entries are among the first `size` leaves.
     pub(crate) fn trust_leaves(&self, size: u64) {
         if let Some(entry) = self.unsealed.lock().take_if(|entry| entry.last_index < self.log_index(size)) {
             tracing::warn!(
@@ -415,8 +416,8 @@ impl Notary {
         }
     }
 
-    /// Signs the root over this many leaves, or over more if this node has signed more before. None if
-    /// the tree is smaller, or has an entry that was invented.
+    /// Signs the root over this many leaves, or over more if this node has signed more before. None if the
+    /// tree is smaller, or has an entry without a valid sender signature.
     pub(crate) async fn sign(self: &Arc<Self>, size: u64) -> Result<Option<OwnHead>, Fault> {
         self.with_tree(move |tree, notary| {
             let key = tree.secret.key().to_string();
@@ -544,8 +545,8 @@ impl Notary {
         self.with_tree(move |tree, _| Ok(tree::root(&tree.files, size).ok())).await.ok()?
     }
 
-    /// The hashes with which another node continues the tree from this size on, and the proof that this
-    /// continues the head that it has signed. None if this node does not have them.
+    /// The hashes that another node needs to continue the tree from `size` on, with a consistency proof from
+    /// its last signed head, which has `signed` leaves. None if this node does not have them.
     pub(crate) async fn ends(self: &Arc<Self>, size: u64, signed: u64) -> Result<Option<TreeEnds>, Fault> {
         self.with_tree(move |tree, _| {
             if signed > size || size > tree.files.size() {
@@ -605,7 +606,7 @@ pub(crate) struct MissingLeaves {
     pub(crate) signed: u64,
 }
 
-/// The hashes with which a tree continues.
+/// The partial tiles and the proof needed to continue a tree.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct TreeEnds {
     pub(crate) levels: Vec<Vec<TreeHash>>,

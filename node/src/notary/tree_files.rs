@@ -15,7 +15,7 @@ use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
-/// The hashes of one level that make one of the next.
+/// The number of hashes in a tile. Each full tile becomes one hash of the next level.
 const TILE_HASHES: usize = 256;
 /// The levels of a tree with 2^64 leaves.
 const LEVELS: usize = 8;
@@ -34,7 +34,7 @@ pub(crate) struct Tile {
 
 /// The result of verifying a tile.
 pub(super) enum TileCheck {
-    /// It has this size.
+    /// The tile is intact, and has this many bytes.
     Intact(u64),
     InHole,
     Damaged,
@@ -127,8 +127,8 @@ impl TreeFiles {
         Ok(())
     }
 
-    /// The last hashes of each level before a size, which do not fill a tile. The tree can be continued with
-    /// them. Fails if the tree is smaller, or lacks them.
+    /// The tree's frontier at a size: for each level, the last hashes, which do not fill a tile. They suffice
+    /// to continue the tree. Fails if the tree is smaller, or lacks them.
     pub(super) fn ends(&self, size: u64) -> io::Result<Vec<Vec<TreeHash>>> {
         let end = |(level, files): (usize, &Level)| {
             let count = size >> (TILE_HEIGHT * level);
@@ -143,7 +143,7 @@ impl TreeFiles {
         self.continue_at(size, ends)
     }
 
-    /// Sets the size to one whose [`TreeFiles::ends`] are these.
+    /// Truncates or extends the tree to `size`, given the [`TreeFiles::ends`] at that size.
     pub(super) fn continue_at(&mut self, size: u64, ends: Vec<Vec<TreeHash>>) -> io::Result<()> {
         for (level, (files, end)) in self.levels.iter_mut().zip(ends).enumerate() {
             files.set(size >> (TILE_HEIGHT * level), end)?;
@@ -239,7 +239,7 @@ pub(crate) fn root_of_ends(size: u64, ends: &[Vec<TreeHash>]) -> Option<TreeHash
 pub(super) struct Extension {
     /// The size of the tree with these leaves.
     size: u64,
-    /// The hashes of each level. They begin with a tile.
+    /// The hashes of each level, starting at a tile boundary.
     levels: Vec<Vec<TreeHash>>,
 }
 

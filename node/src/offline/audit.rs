@@ -1,5 +1,5 @@
-//! Runs the ledger's audit over the state of a running node, or over the files of a stopped one. A
-//! running node does not wait for it.
+//! Runs the ledger's audit over the state of a running node, or over the files of a stopped one. The audit
+//! does not block a running node.
 
 use crate::offline::data_dir::DataDir;
 use crate::raft::NodeId;

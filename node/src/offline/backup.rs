@@ -123,7 +123,7 @@ pub struct RestorePlan {
     pub until: u64,
 }
 
-/// The place of a time among the archived entries. After a wrong clock, their timestamps go back.
+/// Where a time falls among the archived entries. Their timestamps may go backwards after a wrong clock.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct TimeInLog {
     /// The index of the first entry after the time.
@@ -226,14 +226,16 @@ impl BackupFolder {
         clusters.filter_map(<[_]>::last).map(|(_, head)| head).collect()
     }
 
-    /// The full backup from which a restore to this time begins. Both the node's clock and ledger time must say so.
+    /// The full backup from which a restore to this time begins. Neither its writing time nor its ledger time
+    /// may be later.
     pub fn full_backup_before(&self, cluster: &str, time: Stamp) -> Option<&(PathBuf, BackupHead)> {
         self.backups.iter().rfind(|(_, head)| {
             head.cluster == cluster && head.base.is_none() && head.written.max(head.ledger_time) <= time.0
         })
     }
 
-    /// The files of a cluster that no restore to this time or a later one needs. Changes come before their full backups.
+    /// The files of a cluster that no restore to this time or a later one needs. Incremental backups are
+    /// listed before their bases.
     pub fn outdated(&self, cluster: &str, keep_from: Stamp) -> Vec<&Path> {
         let backups = || self.backups.iter().rev().filter(|(_, head)| head.cluster == cluster);
         let Some((_, oldest)) = self.full_backup_before(cluster, keep_from) else { return Vec::new() };
@@ -334,7 +336,7 @@ pub fn rebuild(plan: &RestorePlan, dir: &Path) -> Result<State, Fault> {
     Ok(state)
 }
 
-/// Says how far a restore gets without a damaged archive.
+/// Adds a hint to the fault of a damaged archive: restore only up to `reached`.
 fn stop_before_damage(fault: Fault, reached: u64) -> Fault {
     match fault {
         Fault::Corrupt { place, what, .. } => {
@@ -396,9 +398,9 @@ fn clear(dir: &Path) {
     std::fs::remove_file(dir.join(restores::RESTORES)).ok();
 }
 
-/// Turns a directory with a state into the data directory of a new cluster's first node. `last_clock` is the old
-/// cluster's clock at that state, which itself knows it only once it has applied an entry. `panicked` is the version
-/// whose panic has stopped an earlier cluster.
+/// Turns a directory with a state into the data directory of a new cluster's first node. `last_clock` is the
+/// old cluster's clock at that state, for a state that has applied no entry since it was loaded. `panicked`
+/// is the program version whose panic has stopped an earlier cluster.
 fn bootstrap(
     founder: &Founder,
     data_dir: &DataDir,
@@ -450,8 +452,8 @@ pub(crate) fn founded_at(cluster: [u8; 16]) -> Stamp {
     Stamp(seconds * 1_000 + u64::from(nanos) / 1_000_000)
 }
 
-/// Returns the time for the id of a new cluster. It stands for an index that no cluster can have reached yet: neither the
-/// old one, nor another one that was restored from it.
+/// Returns the time for the id of a new cluster, from which its first log index is derived. No cluster can
+/// have reached that index yet: neither the old one, nor another one that was restored from it.
 fn founding_time(founder: &Founder, restored_index: u64, now: Stamp) -> Result<Stamp, Fault> {
     let index = restored_index.max(founder.used_index);
     let Some(lead_ms) = (index / MAX_ENTRIES_PER_MS).checked_sub(now.0) else { return Ok(now) };
@@ -464,7 +466,8 @@ fn founding_time(founder: &Founder, restored_index: u64, now: Stamp) -> Result<S
             "date; set the clock if it is wrong, and otherwise add --clock-is-right",
         ));
     }
-    // At least one whole day is left for the lost entries. The time of day keeps two restores of one backup apart.
+    // Leave at least one whole day's worth of indexes for the lost entries. The time of day distinguishes two
+    // restores of one backup.
     Ok(Stamp(now.0 + (lead_ms / DAY_MS + 2) * DAY_MS))
 }
 

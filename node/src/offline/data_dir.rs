@@ -73,7 +73,8 @@ pub struct DataDir {
 struct DirLock(File);
 
 impl Drop for DirLock {
-    /// Closing the file is not enough: a child process that is just being started shares it for a moment.
+    /// Unlocks explicitly. Closing the file is not enough, because a child process that is being started
+    /// shares it for a moment.
     fn drop(&mut self) {
         // After an error, the lock ends when the file is closed.
         self.0.unlock().ok();
@@ -229,7 +230,8 @@ impl DataDir {
     }
 }
 
-/// True if an interrupted command has left a part of a ledger. An empty node in its place could pass for the restored one.
+/// True if an interrupted command has left a part of a ledger. A new, empty node there could be mistaken for
+/// the restored one.
 fn is_partly_restored(path: &Path) -> bool {
     path.join(UNFINISHED).exists()
         && RESTORED_FILES.iter().any(|name| *name != UNFINISHED && path.join(name).exists())

@@ -6,7 +6,7 @@ use ledger::query::catch_up::LastRestore;
 use state::Reader;
 use std::sync::{Arc, OnceLock};
 
-/// Looks the restore up once, because every answer names it.
+/// Caches the restore that created this cluster, because every answer names it.
 pub(crate) struct OwnRestore {
     pool: Arc<ConnectionPool>,
     known: OnceLock<Option<LastRestore>>,
@@ -17,7 +17,7 @@ impl OwnRestore {
         OwnRestore { pool, known: OnceLock::new() }
     }
 
-    /// None if there was no restore, and while the node lacks the state that the restore has kept.
+    /// The restore. None if there was none, or while the node has not caught up to the restored state.
     pub fn get(&self, state: &Reader<'_>) -> Option<LastRestore> {
         if let Some(known) = self.known.get() {
             return *known;

@@ -13,7 +13,7 @@ use tokio::time::Instant;
 
 /// The longest time that admitted transactions should wait, apart from round trips.
 const TARGET_QUEUE_DELAY: Duration = Duration::from_millis(500);
-/// The time after which a refused caller should retry. The lane still has work then.
+/// The time after which a refused caller should retry. It is short enough that the lane does not run empty.
 pub const RETRY_AFTER: Duration = TARGET_QUEUE_DELAY.checked_div(2).expect("two is not zero");
 
 /// The number of transactions that a lane admits at first.
@@ -33,9 +33,9 @@ const MAX_SHORT_IN_PAYMENT_QUEUE: usize = BULK_ENTRY_LEN_WITH_PAYMENTS;
 /// The time for which bulk entries stay short after a payment.
 const PAYMENT_ACTIVITY_WINDOW: Duration = Duration::from_secs(60);
 
-/// The base latency rises by the difference to a slower sample, divided by this.
+/// The smoothing divisor: a slower sample raises the base latency by the difference, divided by this.
 const BASE_LATENCY_SMOOTHING: u32 = 8;
-/// A latency counts as at least this many seconds, so that it can be divided by.
+/// The minimum latency in calculations, to avoid a division by zero.
 const MIN_LATENCY_SECONDS: f64 = 1e-6;
 
 /// Decides which messages are admitted. Clones share their state.

@@ -136,13 +136,13 @@ impl Batcher {
     /// Runs until the node stops.
     pub(super) async fn run(mut self, forwarder: Arc<Forwarder>, control: AdmissionControl) {
         let lane = self.lane;
-        // Payments wait for all bulk entries in flight.
+        // Payments wait for all bulk entries in flight, so keep those few.
         let pipeline = if lane == Lane::Bulk {
             Pipeline::fixed(USUAL_ENTRIES)
         } else {
             Pipeline::adaptive(USUAL_ENTRIES)
         };
-        // A follower forwards the longest groups, because the leader splits them.
+        // A follower forwards groups of the maximum size, because the leader splits them.
         let max_len = || if forwarder.consensus.leads() { control.max_entry_len(lane) } else { BATCH_MAX };
         loop {
             let slot = match tokio::time::timeout(LEADER_TIMEOUT, pipeline.reserve()).await {
@@ -162,8 +162,8 @@ impl Batcher {
         }
     }
 
-    /// Takes the oldest submission whose caller still waits, and drops older ones. Their callers retry, and an
-    /// overloaded cluster would never catch up if it decided both copies.
+    /// Takes the oldest submission whose caller still waits, and drops abandoned ones before it. Their
+    /// callers retry, and an overloaded cluster would never catch up if it decided both copies.
     fn take_waiting(&mut self) -> Option<Submission> {
         loop {
             let submission = match self.deferred.pop_front() {

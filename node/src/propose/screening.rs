@@ -1,8 +1,10 @@
-//! Keeps transactions out of the log that would stop all nodes, once this version is known to have such a bug.
+//! Keeps transactions that would make all nodes panic out of the log, once this version is known to have such
+//! a bug.
 //!
-//! `gongji recover --before-entry` records the version in the new cluster. Its nodes of that version give each message a
-//! dry run. The node that has the client leaves out single transactions. The leader refuses a whole message, which covers
-//! its own ticks, and what a node of a corrected version forwards.
+//! `gongji recover --before-entry` records the version in the new cluster. Nodes of that version then make a
+//! dry run of each message. The node that receives it from a client drops only the offending transactions.
+//! The leader refuses the whole message, which also covers its own ticks and messages that nodes of a fixed
+//! version forward.
 
 use crate::raft::types::panicked_version;
 use host::fault::Fault;
@@ -12,7 +14,7 @@ use state::miss::{Attempt, retry_blocking};
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
-/// The words for the sender of such a transaction.
+/// The error message for a transaction that would panic.
 pub(crate) const MEETS_BUG: &str = "meets a bug in this version of the ledger, and has no effect: tell the operators, and send it again after their upgrade";
 
 /// Finds the transactions whose rules panic.
@@ -36,7 +38,7 @@ impl Screening {
         })
     }
 
-    /// The positions of the transactions without which a message would be decided now.
+    /// The positions of the transactions in a message that would panic now.
     pub(crate) async fn find_panics(
         &self,
         now: Stamp,
@@ -59,7 +61,8 @@ impl Screening {
     }
 }
 
-/// Each transaction sees the changes of those before it. After a panic, half of one may be left, so the dry run ends.
+/// Finds the next transaction that panics in a dry run of the message. A panic may leave partial changes, so
+/// the run ends there.
 fn next_panic(
     state: &State,
     attempt: Attempt,

@@ -77,7 +77,8 @@ pub struct RaftSettings {
     pub election: Duration,
     /// A snapshot is taken after this many entries.
     pub snapshot_entries: u64,
-    /// This many entries of a snapshot stay in the log, for followers that lag a little.
+    /// The number of entries that stay in the log although a snapshot covers them, for followers that lag a
+    /// little.
     pub keep_entries: u64,
 }
 
@@ -181,7 +182,7 @@ pub struct Consensus {
     stream_ended: Arc<Notify>,
     /// The time of the last call from each peer.
     last_calls: Arc<Mutex<BTreeMap<NodeId, Instant>>>,
-    /// The index at which a leader has another entry than the one that this node has applied.
+    /// The index at which a leader's entry conflicts with one that this node has applied.
     overruled: watch::Sender<Option<u64>>,
     /// True once this node knows that it was removed from the cluster.
     pub removed: watch::Sender<bool>,
@@ -294,7 +295,7 @@ impl Consensus {
         self.log.promise().last.map_or(0, |last| last.index)
     }
 
-    /// True if this node's vote and log are at least what a peer says that it has promised.
+    /// True if this node's vote and log are at least as recent as the promise that a peer remembers from it.
     pub fn keeps_promise(&self, promise: &proto::v1::Promise) -> bool {
         self.log.promise() >= Promise::from(promise)
     }
@@ -468,7 +469,8 @@ fn not_leader(error: ClientWriteError<TypeConfig>) -> NotLeader {
     }
 }
 
-/// The fault of the log or the state that has stopped consensus. openraft only quotes it, without its exit code.
+/// The fault of the log or the state that has stopped consensus. openraft's error has only its text, not its
+/// exit code.
 fn root_cause(log: &LogStore, state: &State, error: &impl ToString) -> Fault {
     log.fault()
         .or_else(|| state.fault().borrow().clone())

@@ -1,18 +1,19 @@
 //! The Raft log and the hard state on disk, in the write-ahead log of raft-log.
 //!
-//! The hard state is the vote (the current term, and the node that this one has voted for) and the commit index.
-//! `save_vote` and `save_committed` store it.
+//! The hard state is the vote (the current term, and the node that this one has voted for) and the commit
+//! index. `save_vote` and `save_committed` store it.
 //!
-//! The state is recovered by replaying this log. An append is acknowledged, and a vote is granted, only
-//! after fdatasync. If a sync fails, the node stops. It must not retry, because nobody knows what the disk did
-//! with the unsynced pages.
+//! The state is recovered by replaying this log. An append is acknowledged, and a vote is granted, only after
+//! fdatasync. If a sync fails, the node stops. It must not retry, because nobody knows what the disk did with
+//! the unsynced pages.
 //!
 //! * `records` has the encoding of what is stored, and `vote_copy` a second copy of the vote.
-//! * `synced_mark` notes how far the log has been synced.
-//! * `salvage` reads a damaged log and writes a new one, `chain` finds the entries that belong in it, and `lend` reads
-//!   entries for a peer that does so.
+//! * `synced_mark` records how far the log has been synced.
+//! * `salvage` reads a damaged log and writes a new one, and `chain` finds the entries that belong in the new
+//!   log.
+//! * `lend` serves entries to a peer that repairs its log.
 //! * `group_commit` lets entries share a sync on a slow disk.
-//! * `progress` has the facts that can be read without the log's lock.
+//! * `progress` has the status that can be read without the log's lock.
 //! * `page_cache` keeps the log's files out of the page cache.
 
 pub(super) mod chain;
@@ -124,7 +125,7 @@ pub struct LogStore {
     pub(super) progress: Arc<LogProgress>,
     page_cache: Arc<PageCacheAdvisor>,
     group_commit: Option<Arc<GroupCommit>>,
-    /// Learns of new entries, for as long as the state machine runs.
+    /// Prefetches the ledger records of new entries, while the state machine runs.
     pub(super) prefetcher: Weak<Prefetcher>,
     /// The fault with which this log has stopped the node.
     fault: Arc<Mutex<Option<Fault>>>,
@@ -156,7 +157,7 @@ impl LogStore {
 
         refuse_lost_beginning(dir, &log)?;
 
-        // Unsynced records of the last run are still readable, and would be taken for durable.
+        // Unsynced records from before the restart are readable, and would be mistaken for durable.
         files::sync_tree(dir)?;
         let vote_copy = VoteCopy::next_to(dir);
         vote_copy.reconcile(dir, log.log_state().vote().map(|vote| vote.0))?;
@@ -217,7 +218,7 @@ impl LogStore {
         self.fault.lock().clone()
     }
 
-    /// Reads entries from an index on. All but the newest may need the disk.
+    /// Runs `read` under the log's lock. Reading old entries may block on the disk.
     fn read_from<T>(&self, from: u64, read: impl FnOnce(&raft_log::RaftLog<StoredTypes>) -> T) -> T {
         const NEWEST_ENTRIES: u64 = 16;
         let log = self.log.read();
@@ -307,8 +308,8 @@ fn fault_of(dir: &Path, source: io::Error) -> Fault {
     }
 }
 
-/// Only the last file can be empty after a crash, and not the only one of a node that has voted. raft-log would panic at
-/// another one or begin anew, which prevents the repair.
+/// Fails on an empty log file, at which raft-log would panic or start anew, preventing the repair. A crash
+/// may leave the last file empty, but not the only file of a node that has voted.
 fn refuse_emptied_files(dir: &Path) -> Result<(), Fault> {
     let files = salvage::log_files(dir)?;
     let may_end_empty = files.len() > 1 || !matches!(VoteCopy::next_to(dir).read(), Ok(Some(_)));
@@ -321,7 +322,7 @@ fn refuse_emptied_files(dir: &Path) -> Result<(), Fault> {
     Ok(())
 }
 
-/// raft-log opens a log whose first file is gone, or which has lost the record of the purge that deleted it.
+/// Fails if the log's first file, or the record of its purge, is lost. raft-log does not check this.
 fn refuse_lost_beginning(dir: &Path, log: &raft_log::RaftLog<StoredTypes>) -> Result<(), Fault> {
     let state = log.log_state();
     let first = state.purged().map_or(0, |id| id.0.index) + 1;
@@ -339,7 +340,7 @@ fn promise_of(log: &raft_log::RaftLog<StoredTypes>) -> Promise {
     Promise { last, ..vote }
 }
 
-/// Passes everything to the log's files. With a callback, the log's thread then syncs them.
+/// Writes all buffered records to the log's files. With a callback, the log's thread then syncs them.
 fn write(mut log: LogGuard<'_>, synced: Option<SyncCallback>) -> io::Result<()> {
     if synced.is_some() {
         return log.flush(WITH_SYNC, Some(FlushCallback(synced)));
@@ -350,7 +351,6 @@ fn write(mut log: LogGuard<'_>, synced: Option<SyncCallback>) -> io::Result<()> 
 
 type LogGuard<'a> = parking_lot::RwLockWriteGuard<'a, raft_log::RaftLog<StoredTypes>>;
 
-/// Converts the batch of an entry, if it has one.
 fn with_batch(mut entry: Entry, convert: fn(&Batch) -> Batch) -> Entry {
     if let EntryPayload::Normal(batch) = &mut entry.payload {
         *batch = convert(batch);
@@ -358,7 +358,6 @@ fn with_batch(mut entry: Entry, convert: fn(&Batch) -> Batch) -> Entry {
     entry
 }
 
-/// The same indexes as a half-open range.
 fn half_open(range: &impl RangeBounds<u64>) -> Range<u64> {
     let from = match range.start_bound() {
         Bound::Included(&at) => at,
@@ -393,8 +392,8 @@ impl RaftLogReader<TypeConfig> for LogStore {
         Ok(self.log.read().log_state().vote().map(|vote| Vote::from(vote.0)))
     }
 
-    /// Returns no entries if the first one has been purged. An abandoned replication stream may
-    /// still ask for it. Entries after a gap would stop the followers.
+    /// Returns no entries if the first one has been purged, which an abandoned replication stream may still
+    /// ask for. Sending entries after a gap would stop the followers.
     async fn limited_get_log_entries(&mut self, from: u64, until: u64) -> Result<Vec<Entry>, io::Error> {
         self.read_from(from, |log| {
             let mut entries = Vec::new();
@@ -431,7 +430,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         self.clone()
     }
 
-    /// Stores the hard state durably, which says whom this node has voted for: first in the log, and then in its copy.
+    /// Stores the vote durably: first in the log, and then in the vote's second copy.
     async fn save_vote(&mut self, vote: &Vote) -> Result<(), io::Error> {
         let vote = VoteBytes::from(vote);
         let started = tokio::time::Instant::now();
@@ -448,7 +447,8 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         };
         self.progress.unsynced_vote.send_replace(Some(vote));
 
-        // The new copy is synced beside the log, but it must not replace the old one before the log has the vote.
+        // The new copy is synced in parallel with the log, but must not replace the old copy before the log
+        // has the vote.
         let copy = self.vote_copy.clone();
         let staged = host::blocking(move || copy.stage(vote)).await?.map_err(io::Error::other)?;
         synced.await.map_err(io::Error::other)??;

@@ -1,15 +1,15 @@
 //! Repairs the log of a starting node with the entries of its peers.
 //!
-//! The new log must have every entry that was committed with this node's acknowledgement, or still can be. Four logs
-//! are certain to have them, and the node takes the first one that it can complete:
+//! The new log must have every entry that was committed with this node's acknowledgement, or still can be.
+//! Four logs are certain to have them, and the node takes the first one that it can reconstruct:
 //!
-//! 1. Its own log, if the damage has spared the end.
+//! 1. Its own log, if the end is undamaged.
 //! 2. The log of a leader that a quorum has just confirmed.
 //! 3. The log of the leader that this node has last voted for, if that leader still runs.
-//! 4. The most advanced log that the voters can assemble, once all have answered. It must reach every entry that any of
-//!    them is known to have synced. `memberships` decides who counts as a voter.
+//! 4. The most advanced log that the voters can assemble, once all have answered. It must reach every entry
+//!    that any of them is known to have synced. `memberships` decides who counts as a voter.
 //!
-//! "Repair" in `docs/consensus.md` has the argument. `peers` makes the calls.
+//! "Repair" in `docs/consensus.md` explains why this is safe. `peers` makes the calls.
 
 mod peers;
 
@@ -28,8 +28,8 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The time for which a node waits for silent peers, before it does without their entries: it then purges what its state
-/// has, or asks for a snapshot.
+/// How long to wait for unresponsive peers. After that, the node purges the missing entries if it has applied
+/// them, or else asks for a snapshot.
 const PATIENCE: Duration = Duration::from_secs(5);
 
 /// The result of one round of asking the peers.
@@ -38,23 +38,23 @@ pub(crate) enum Round {
     Complete(NewLog),
     /// A later round may succeed.
     Waiting,
-    /// The peers have purged a lost entry, or their program lends none. A snapshot replaces the log up to its last run.
+    /// The peers have purged a lost entry, or their version cannot serve entries. A snapshot replaces the log
+    /// up to its last run of intact entries.
     NeedsSnapshot,
-    /// The peers have purged a lost entry, and no leader can confirm such a snapshot. The state must reach this index
-    /// first, and the log stays as it is until then.
+    /// The peers have purged a lost entry, and there is no leader to confirm a snapshot that replaces the
+    /// log. The log stays unchanged until the state has reached this index.
     NeedsState { index: u64 },
     /// The node has no peer, or is no member of the cluster.
     Alone,
 }
 
-/// The result of an attempt to complete one log.
 enum Attempt {
     Complete(NewLog),
-    /// No peer that was asked can read an entry.
+    /// None of the peers that were asked could supply a missing entry.
     Lacking {
         silent: BTreeSet<NodeId>,
     },
-    /// A peer has purged its log up to this index, with an entry that this node lacks.
+    /// A peer has purged its log up to this index, including an entry that this node lacks.
     Purged {
         index: u64,
     },
@@ -69,10 +69,10 @@ pub(crate) struct LogRepair<'a> {
     /// The last entry in the state.
     applied: Option<LogId>,
     peers: BTreeMap<NodeId, Member>,
-    /// The memberships that any node has named.
+    /// All memberships that this node or a peer has reported.
     memberships: Memberships,
     borrowed: Vec<Run>,
-    /// The answers of the present survey, which is complete once all voters have answered.
+    /// The peers' logs in the current survey, which is complete once all voters have answered.
     survey: BTreeMap<NodeId, PeerLog>,
     /// The answers of the last complete survey.
     earlier_survey: Option<BTreeMap<NodeId, PeerLog>>,
@@ -133,7 +133,8 @@ impl<'a> LogRepair<'a> {
         let has_leader = answers.values().any(|log| log.leads);
         Ok(match self.choose_log(answers).await? {
             Round::Waiting if self.peers.is_empty() => Round::Alone,
-            // A leader goes on purging, so the entries after an older snapshot may be gone when it has arrived.
+            // A leader keeps purging, so the entries after an older snapshot may be gone by the time the
+            // snapshot arrives.
             Round::NeedsState { .. } if has_leader => Round::NeedsSnapshot,
             round => round,
         })
@@ -145,7 +146,7 @@ impl<'a> LogRepair<'a> {
             match self.complete(self.log.last().max(self.applied), &lenders).await? {
                 Attempt::Complete(log) => return Ok(Round::Complete(log)),
                 Attempt::Purged { index } => return Ok(Round::NeedsState { index }),
-                // The lost entry may not be committed, so that the peers have dropped it, or never had it.
+                // The lost entry may be uncommitted, so the peers may have truncated it or never received it.
                 Attempt::Lacking { .. } | Attempt::Conflict(_) => {}
             }
         }
@@ -177,8 +178,9 @@ impl<'a> LogRepair<'a> {
         self.take_most_advanced_log().await
     }
 
-    /// Completes the most advanced log of all voters, after two surveys. The first one finds each leader that can still
-    /// count an acknowledgement of this node. The second one finds what earlier leaders have committed until then.
+    /// Reconstructs the most advanced log among the voters, after querying them all twice. The first survey
+    /// finds each leader that can still count an acknowledgement of this node. The second finds what earlier
+    /// leaders have committed until then.
     async fn take_most_advanced_log(&mut self) -> Result<Round, Fault> {
         let voters = self.memberships.witnesses(self.pool.node());
         let silent: Vec<NodeId> =
@@ -213,7 +215,7 @@ impl<'a> LogRepair<'a> {
         Ok(Round::Waiting)
     }
 
-    /// Fills the holes of the log that ends in an entry, from the last to the first.
+    /// Fills the gaps of the log that ends in `last`, from the last gap to the first.
     async fn complete(&mut self, last: Option<LogId>, lenders: &BTreeSet<NodeId>) -> Result<Attempt, Fault> {
         let committed: Vec<LogId> = self.log.committed_ids().chain(self.applied).collect();
         let mut chain = match Chain::new(last, &committed, self.log.purged) {
@@ -240,7 +242,8 @@ impl<'a> LogRepair<'a> {
         }
     }
 
-    /// Asks a peer for the entries of a hole, and for the next one, by which they are recognized.
+    /// Fetches the entries of a gap from a peer, plus the following entry, which shows that they belong to
+    /// the same log.
     async fn borrow(
         &mut self,
         node: NodeId,
@@ -253,7 +256,7 @@ impl<'a> LogRepair<'a> {
             failures.silent.insert(node);
             return Ok(());
         };
-        // The rest of its log is of no use then.
+        // A peer that has purged a needed entry cannot help.
         if let Some(purged) =
             purged.filter(|purged| purged.index >= self.first_unapplied().max(*hole.start()))
         {
@@ -261,7 +264,7 @@ impl<'a> LogRepair<'a> {
             return Ok(());
         }
         for run in runs {
-            // A node that waits gets the same runs in each round.
+            // A repair that takes several rounds receives the same entries in each.
             if self.borrowed.iter().any(|known| run.is_same_as(known)) {
                 continue;
             }
@@ -279,7 +282,7 @@ impl<'a> LogRepair<'a> {
         self.applied.map_or(0, |id| id.index + 1)
     }
 
-    /// Decides about a chain whose hole no lender has filled.
+    /// The result of an attempt in which no peer could fill a gap in `chain`.
     fn without_hole(
         &self,
         chain: Chain,

@@ -1,15 +1,16 @@
 //! Decides whom a node must ask for the entries that it may have acknowledged and lost.
 //!
-//! A membership is in force from the moment that it is in a log, and may still be truncated. So the newest one does not
-//! say which quorums have committed entries. Any of these may have:
+//! A membership is in force from the moment that it is in a log, and may still be truncated. So the newest
+//! one does not say which quorums have committed entries. Any of these memberships may have committed
+//! entries:
 //!
 //! * the newest membership that is known to be committed;
-//! * each later one that some node names;
-//! * a successor of one of those, which no node that has answered knows.
+//! * each later membership that some node reports;
+//! * a successor of any of these that is unknown to the nodes that have answered.
 //!
-//! Every quorum of a membership intersects every quorum of its successor. The answers of a quorum of each known
-//! membership, without the asking node, therefore cover the unknown successors, too. If one of those was committed, an
-//! answer names it, and the argument repeats.
+//! Every quorum of a membership intersects every quorum of its successor. The answers of a quorum of each
+//! known membership, without the asking node, therefore cover the unknown successors, too. If such a
+//! successor was committed, an answer reports it, and the argument repeats.
 
 use super::promises::{log_id, position};
 use super::types::{self, InvalidData, Member, MembershipBytes, NodeId, RaftLogId, StoredMembership};
@@ -21,7 +22,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The memberships that may be in force.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Memberships {
-    /// The newest one that is known to be committed. All earlier ones are dropped.
+    /// The log id of the newest membership that is known to be committed. Earlier memberships are dropped.
     committed: Option<RaftLogId>,
     by_id: BTreeMap<RaftLogId, StoredMembership>,
 }
@@ -39,7 +40,7 @@ impl Memberships {
         self.commit(*membership.log_id());
     }
 
-    /// Notes that a membership is committed, if it is one of these.
+    /// Marks a known membership as committed, and drops the earlier ones.
     pub fn commit(&mut self, id: Option<RaftLogId>) {
         if let Some(id) = id.filter(|id| self.by_id.contains_key(id)) {
             self.committed = Some(id);
@@ -47,7 +48,7 @@ impl Memberships {
         }
     }
 
-    /// Drops those that a log has truncated, from an index on.
+    /// Drops the uncommitted memberships from index `first` on.
     pub fn truncate(&mut self, first: u64) {
         self.by_id.retain(|id, _| id.index < first || Some(*id) == self.committed);
     }
@@ -58,24 +59,26 @@ impl Memberships {
         self.commit(other.committed);
     }
 
-    /// The members of any of them, with their newest addresses.
+    /// The members of all these memberships, with their newest addresses.
     pub fn members(&self) -> BTreeMap<NodeId, Member> {
         let members = self.by_id.values().flat_map(StoredMembership::nodes);
         members.map(|(node, member)| (*node, member.clone())).collect()
     }
 
-    /// The other nodes that may have been in a quorum with this one. It cannot do better than to ask them all.
+    /// The other nodes that may have been in a quorum with this node. Their answers are the best evidence
+    /// available.
     pub fn witnesses(&self, own_id: NodeId) -> BTreeSet<NodeId> {
         self.witnesses_beside(&BTreeSet::new(), own_id)
     }
 
-    /// The same, but only for the sets of voters of which the `intact` nodes are no quorum.
+    /// Like `witnesses`, but skips each set of voters in which the `intact` nodes are a quorum.
     pub fn witnesses_beside(&self, intact: &BTreeSet<NodeId>, own_id: NodeId) -> BTreeSet<NodeId> {
         let mut witnesses = BTreeSet::new();
         for membership in self.by_id.values() {
             for voters in membership.get_joint_config() {
                 if voters.len() == 2 && voters.contains(&own_id) {
-                    // The other voter is no quorum, and may have missed the promotion of any learner.
+                    // The other voter alone is not a quorum, and may have missed the promotion of any
+                    // learner.
                     witnesses.extend(membership.nodes().map(|(node, _)| *node));
                 } else if voters.intersection(intact).count() * 2 <= voters.len() {
                     witnesses.extend(voters);
@@ -86,7 +89,8 @@ impl Memberships {
         witnesses
     }
 
-    /// Returns the newest membership, which is all that programs up to 0.5.0 read, and the rest.
+    /// Encodes the newest membership separately from the history, because versions up to 0.5.0 read only the
+    /// newest.
     pub fn encode(&self) -> (Bytes, pb::MembershipHistory) {
         let encode = |stored: &StoredMembership| {
             Bytes::from(codec::encode(&MembershipBytes::of(stored.log_id().as_ref(), stored.membership())))
@@ -97,7 +101,7 @@ impl Memberships {
         (newest, pb::MembershipHistory { earlier, committed })
     }
 
-    /// Without a history, the membership does not count as committed.
+    /// Decodes the result of `encode`. Without a history, `newest` counts as uncommitted.
     pub fn decode(newest: Bytes, history: Option<pb::MembershipHistory>) -> Result<Memberships, InvalidData> {
         let history = history.unwrap_or_default();
         let mut memberships = Memberships::default();

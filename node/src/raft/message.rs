@@ -115,7 +115,7 @@ pub(super) struct VoteRequestBody {
     pub vote: VoteBytes,
     /// The candidate's last entry.
     pub last: Option<LogId>,
-    /// True if the leader has asked for this election, so that its lease does not count.
+    /// True in a leadership transfer, in which voters ignore the leader's lease.
     pub transfer: bool,
 }
 

@@ -39,7 +39,6 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
 
-/// The timeout for opening a stream.
 const OPEN_TIMEOUT: Duration = Duration::from_secs(5);
 /// The timeout for a vote, unless the election timeout is longer. The voter waits for two syncs before it responds,
 /// and its disk may be slow.

@@ -1,11 +1,12 @@
 //! Sends entries in batches to the followers that no commit waits for.
 //!
-//! A message costs both ends much the same with one entry as with ten, and a commit needs only the quickest majority. A
-//! follower is *needed* if it has acknowledged its last entry before the leader applied it. Any other follower gets one
-//! message in each [`BATCH_INTERVAL`] at most, so under light load it is served as soon as ever.
+//! A message costs both ends much the same with one entry as with ten, and a commit needs only the quickest
+//! majority. A follower is *needed* if it has acknowledged its last entry before the leader applied it. Any
+//! other follower gets at most one message per [`BATCH_INTERVAL`], which adds no delay under light load.
 //!
-//! The followers that have committed the last entry are always needed, so a quorum always gets the next one at once. If one
-//! of them fails, the commit waits for the next batch to another, which is needed from then on.
+//! The followers that formed the quorum for the last entry are always needed, so a quorum always gets the
+//! next entry at once. If one of them fails, the commit waits for the next batch to another follower, which
+//! is needed from then on.
 
 use super::entry_format::entry_size;
 use super::types::{NodeId, TypeConfig};
@@ -21,22 +22,24 @@ use tokio::time::{Instant, timeout_at};
 pub(super) const MAX_ENTRIES_PER_APPEND: u64 = 64;
 /// The longest time for which a follower's entries are held back.
 const BATCH_INTERVAL: Duration = Duration::from_millis(10);
-/// The next message follows at once after one of this size, or a follower that lags would never catch up.
+/// After a message of this size, the next one is sent at once. Otherwise a lagging follower would never catch
+/// up.
 const FULL_BATCH_BYTES: usize = 64 << 10;
 
-/// The pace of each follower of this node.
+/// Which followers get entries without delay.
 #[derive(Debug, Default)]
 pub(super) struct Paces(Mutex<BTreeMap<NodeId, watch::Sender<bool>>>);
 
 impl Paces {
-    /// The pace of a new stream to a follower, which begins as a needed one. `applied` is this node's last applied index.
+    /// Starts pacing a new stream to a follower, which at first gets entries without delay. `applied` is this
+    /// node's last applied index.
     pub fn begin(&self, follower: NodeId, applied: watch::Receiver<u64>) -> Pace {
         let is_needed = watch::Sender::new(true);
         self.0.lock().insert(follower, is_needed.clone());
         Pace { is_needed, applied, matched: 0 }
     }
 
-    /// Sends a follower what was held back, because somebody waits for it there.
+    /// Sends a follower its delayed entries at once, because a request on that node waits for them.
     pub fn hurry(&self, follower: NodeId) {
         if let Some(is_needed) = self.0.lock().get(&follower) {
             is_needed.send_if_modified(|is_needed| !std::mem::replace(is_needed, true));
@@ -44,7 +47,7 @@ impl Paces {
     }
 }
 
-/// The pace of one stream of entries.
+/// Throttles the entries for one follower.
 pub(super) struct Pace {
     is_needed: watch::Sender<bool>,
     applied: watch::Receiver<u64>,
@@ -53,7 +56,7 @@ pub(super) struct Pace {
 }
 
 impl Pace {
-    /// Notes the follower's acknowledgement. One that brings no new entry says nothing about its pace.
+    /// Records an acknowledgement. Only that of a new entry changes whether the follower is needed.
     pub fn acknowledge(&mut self, index: u64) {
         if index > self.matched {
             self.matched = index;
@@ -63,7 +66,8 @@ impl Pace {
         }
     }
 
-    /// Takes openraft's requests at this pace. openraft puts all entries that have gathered meanwhile into the next one.
+    /// Throttles openraft's append requests. openraft puts the entries that accumulate during a delay into
+    /// the next request.
     pub fn apply_to<S>(&self, requests: S) -> impl Stream<Item = S::Item> + Send + use<S>
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin + Send,
@@ -72,7 +76,7 @@ impl Pace {
         futures::stream::unfold(start, |(mut requests, mut is_needed, due)| async move {
             let is_held = !*is_needed.borrow();
             if is_held && let Some(due) = due {
-                // The next request is taken in either case.
+                // A timeout ends the delay, too.
                 timeout_at(due, is_needed.wait_for(|is_needed| *is_needed)).await.ok();
             }
             let request = requests.next().await?;

@@ -20,9 +20,8 @@ use tokio::time::timeout;
 
 /// The timeout for fetching a part. Payments may be waiting for it.
 const PART_TIMEOUT: Duration = Duration::from_secs(5);
-/// The timeout for fetching records of the journal.
 const RECORDS_TIMEOUT: Duration = Duration::from_secs(30);
-/// The timeout for telling a peer that this node is overruled.
+/// The timeout of `report_overruled`.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The file from which a node knows its peers, if neither its log nor its state can be read.
@@ -96,8 +95,8 @@ impl ConnectionPool {
         stored.map(Vec::from)
     }
 
-    /// Tells the members that the leader has another entry where this node has applied one. They warn their operators,
-    /// who could otherwise take this node's stop for an ordinary failure.
+    /// Tells the members that the leader's log conflicts with an entry that this node has applied. They warn
+    /// their operators, who could otherwise mistake this node's stop for an ordinary failure.
     pub(crate) async fn report_overruled(&self, members: &BTreeMap<NodeId, Member>, index: u64) {
         let others = members.iter().filter(|(node, _)| **node != self.node());
         let reports = others.map(|(node, member)| async move {

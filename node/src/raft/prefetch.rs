@@ -1,4 +1,5 @@
-//! Reads the records of the next entries from disk, while those are being replicated or wait for their turn.
+//! Prefetches the ledger records that upcoming log entries need, while the entries are replicated or wait to
+//! be applied.
 
 use super::types::Entry;
 use host::Task;
@@ -8,19 +9,19 @@ use state::State;
 use state::batch::Batch;
 use std::collections::BTreeMap;
 
-/// The records of later entries would be evicted before their use.
+/// The prefetch distance. Records for later entries would be evicted unused.
 const MAX_ENTRIES_AHEAD: u64 = 256;
 /// The size of the entries that are prefetched at a time: about 2,000 transactions.
 const MAX_BYTES_AHEAD: usize = 256 << 10;
 
-/// Runs a task for each of the next entries.
+/// Runs a prefetch task for each of the next entries to be applied.
 pub struct Prefetcher {
     state: State,
     window: Mutex<Window>,
 }
 
 struct Window {
-    /// The index of the entry whose turn has come last.
+    /// The index of the entry that is being applied, or was applied last.
     reached: u64,
     started: BTreeMap<u64, (Batch, Task<()>)>,
 }
@@ -31,7 +32,8 @@ impl Prefetcher {
         Prefetcher { state, window }
     }
 
-    /// Begins to read an entry's records, unless its turn is too far away. Returns false if it is.
+    /// Starts to prefetch an entry's records. Returns false if the entry is too far ahead, or the state is
+    /// not on disk.
     pub(super) fn start(&self, entry: &Entry) -> bool {
         let Some(batch) = self.batch_of(entry) else { return self.state.is_on_disk() };
         let index = entry.log_id.index;
@@ -48,7 +50,7 @@ impl Prefetcher {
         is_near
     }
 
-    /// Waits for the records of the entry whose turn has come.
+    /// Waits until the records are loaded for the entry that is applied next.
     pub(super) async fn finish(&self, entry: &Entry) {
         let index = entry.log_id.index;
         let started = {
@@ -58,7 +60,7 @@ impl Prefetcher {
             window.started.remove(&index).map(|(_, task)| task)
         };
         if let Some(task) = started.or_else(|| self.batch_of(entry).map(|batch| self.spawn(batch))) {
-            // The entry is decided in the same way without it.
+            // A failed prefetch does not change the entry's result.
             task.await.ok();
         }
     }

@@ -1,18 +1,18 @@
 //! Promises: detects a voter that has lost its vote or acknowledged entries (amnesia).
 //!
-//! Raft relies on two promises of every voter. It never takes a vote back, and it keeps every entry
-//! that it has acknowledged. If a disk is reverted to an earlier state, both promises are broken, and
-//! the node itself cannot notice.
+//! Raft relies on two promises of every voter. It never takes a vote back, and it keeps every entry that it
+//! has acknowledged. If a disk is reverted to an earlier state, both promises are broken, and the node itself
+//! cannot notice.
 //!
-//! So each node keeps the last promise of every voter in memory, and repeats it in every message to
-//! that voter. A node whose log does not match its promise stops responding (`tasks::promise_check`).
+//! So each node keeps the last promise of every voter in memory, and repeats it in every message to that
+//! voter. A node whose log does not match its promise stops responding (`tasks::promise_check`).
 //!
-//! Nodes learn of promises in two ways. Every vote and every acknowledgement is one. Each voter also
-//! reports what is durable on its disk when nodes compare their clocks, because a leader counts its
-//! own disk towards a quorum without sending a message.
+//! Nodes learn of promises in two ways. Every vote and every acknowledgement is a promise. Each voter also
+//! reports what is durable on its disk when nodes compare their clocks, because a leader counts its own disk
+//! towards a quorum without sending a message.
 //!
-//! A promise is forgotten when the node that received it stops, unless it is that of an only voter. `docs/replace-node.md` explains the
-//! consequences for operators.
+//! A node forgets the promises that it has received when it stops, except the promise of a cluster's sole
+//! voter. `docs/replace-node.md` explains the consequences for operators.
 
 use super::types::{NodeId, VoteBytes};
 use parking_lot::Mutex;
@@ -20,10 +20,10 @@ use proto::v1 as pb;
 use state::LogId;
 use std::collections::HashMap;
 
-/// A vote, and the last log entry under it.
+/// What a voter must never forget: its vote, and the last entry that it has acknowledged with that vote.
 ///
-/// A later promise of a node is larger than an earlier one. Log entries are compared only if the
-/// vote is the same, because a later leader may truncate the log.
+/// A later promise of a node is larger than an earlier one. Log entries are compared only if the vote is the
+/// same, because a later leader may truncate the log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Promise {
     /// The term of the vote.

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 type Seeded = DeterministicRng<TokioRuntime>;
 
-/// The runtime.
+/// tokio, adapted for openraft.
 #[derive(Debug)]
 pub struct Runtime(TokioRuntime);
 
@@ -59,7 +59,7 @@ impl AsyncRuntime for Runtime {
         error.is_panic()
     }
 
-    /// Creates a generator for election timeouts, which are rarely needed.
+    /// Creates a new random generator each time: only election timeouts need one.
     fn thread_rng() -> Self::ThreadLocalRng {
         let rng = async { Seeded::thread_rng() };
         Seeded::scope(host::random(), rng)

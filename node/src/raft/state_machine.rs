@@ -141,8 +141,8 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         Ok(())
     }
 
-    /// A snapshot that is being sent stays the current one. Otherwise, a node on a slow link would get the
-    /// beginning of each, and never a whole one.
+    /// Prefers a snapshot that is being sent to a newer one. Otherwise, the transfer to a node on a slow link
+    /// would restart with each new snapshot, and never finish.
     async fn get_current_snapshot(&mut self) -> Result<Option<RaftSnapshot>, io::Error> {
         if let Some(sent) = self.pool.transfers.snapshot_in_transfer() {
             return to_raft_snapshot(sent).map(Some);

@@ -39,17 +39,15 @@ use transfers::Transfers;
 /// of any size.
 pub const MAX_PEER_MESSAGE_BYTES: usize = 2 * ledger::codec::MAX_VALUE_BYTES;
 
-/// The timeout for making a connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Interval and timeout of HTTP/2 pings on connections with open calls.
 const KEEP_ALIVE: Duration = Duration::from_secs(10);
-/// The timeout of pings on the connections for entries and snapshots, behind which a ping waits on a slow link.
+/// The ping timeout on the connections for entries and snapshots, where a ping queues behind bulk data on a
+/// slow link.
 const BULK_KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(300);
 
-/// The HTTP/2 flow-control window of one stream.
 const STREAM_WINDOW_BYTES: u32 = 8 << 20;
-/// The HTTP/2 flow-control window of a whole connection.
 const CONNECTION_WINDOW_BYTES: u32 = 16 << 20;
 
 /// The kinds of traffic between two nodes. Each has a connection of its own.
@@ -156,7 +154,6 @@ struct AddressOverride {
     to: Member,
 }
 
-/// Identifies a connection in the pool.
 #[derive(PartialEq, Eq, Hash)]
 struct ChannelKey {
     node: NodeId,
@@ -171,7 +168,7 @@ pub struct ConnectionPool {
     instance: Instance,
     /// Promises that peers made to this node.
     pub(super) promises: Promises,
-    /// The followers that get their entries at once.
+    /// Which followers get entries without delay.
     pub(super) paces: Paces,
     /// This node's open requests for votes.
     pub(super) vote_calls: OpenCalls,
@@ -184,7 +181,6 @@ pub struct ConnectionPool {
     channels: Mutex<HashMap<ChannelKey, PeerChannel>>,
     /// This node's certificate. Without one, messages are sent in clear text.
     certificate: Option<Arc<Certificate>>,
-    /// Delivers messages in a simulation.
     transport: Option<Arc<dyn Transport>>,
 }
 
@@ -287,7 +283,7 @@ impl ConnectionPool {
         let Some(AddressOverride { from, to }) = overrides.get_mut(&node) else { return member.clone() };
         let from = from.get_or_insert_with(|| member.clone());
         if from.peer != member.peer || from.api != member.api {
-            // Removed for good, because the member may later move back to its first address.
+            // Removes the override permanently, because the member may later move back to its first address.
             overrides.remove(&node);
             return member.clone();
         }

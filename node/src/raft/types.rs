@@ -54,20 +54,20 @@ pub struct Member {
     /// The id of its data directory. With another directory, the node may have forgotten its
     /// promises, so it cannot take part.
     pub instance: Instance,
-    /// Set while the autopilot may turn it into a voter. Programs below rule level 6 cannot read a membership
-    /// with this field.
+    /// Set while the autopilot may promote this member to a voter. Programs below rule level 6 cannot read a
+    /// membership with this field.
     #[serde(with = "codec::later")]
     pub eligibility: Option<Eligibility>,
 }
 
-/// A member's part of the settings of the autopilot.
+/// The autopilot's settings for a member that may vote.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Eligibility {
     /// Of two voters, the one with the higher priority should lead.
     pub lead_priority: u32,
     /// The time after which an absent voter is replaced. It is the same for all eligible members.
     pub replace_after_ms: u64,
-    /// The time after which a sound node is steady. It is the same for all eligible members.
+    /// How long a node must be healthy to count as steady. It is the same for all eligible members.
     pub steady_for_ms: u64,
 }
 
@@ -138,7 +138,7 @@ impl From<VoteBytes> for Vote {
     }
 }
 
-/// The largest step to a new term. Even with an election every second, a cluster needs eleven days for it.
+/// The largest accepted increase of the term. Even with an election every second, it takes eleven days.
 const MAX_TERM_JUMP: u64 = 1_000_000;
 /// The highest term that is accepted, so that later terms do not overflow.
 const MAX_TERM: u64 = u64::MAX - MAX_TERM_JUMP;
@@ -208,7 +208,7 @@ impl MembershipRecord {
     }
 }
 
-/// Encodes the membership record of a cluster with one voter. `log` is the entry that it stands for.
+/// Encodes the membership record of a new cluster with one voter. `log` is the membership's log id.
 pub(crate) fn founding_membership(
     log: LogId,
     node: NodeId,
@@ -225,7 +225,7 @@ pub(crate) fn founding_membership(
     })
 }
 
-/// Reads the version that has panicked from an encoded [`MembershipRecord`].
+/// Reads from an encoded [`MembershipRecord`] the program version whose panic stopped an earlier cluster.
 pub(crate) fn panicked_version(bytes: &[u8]) -> Option<String> {
     MembershipRecord::decode(bytes).ok()?.panicked_version
 }

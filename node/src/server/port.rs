@@ -1,5 +1,5 @@
-//! The node's three ports. They take connections from the beginning of a start, and keep them coming when the running
-//! node takes over from the starting one.
+//! The node's three ports. They accept connections from the beginning of startup, and stay open when the
+//! running node takes over from the starting node.
 
 use super::Settings;
 use crate::health::audit_log::AuditLog;
@@ -44,8 +44,8 @@ impl Ports {
         Ok(Ports { peers, clients, browsers, addresses: Addresses { peer, api, console } })
     }
 
-    /// Accepts the connections of those whose certificates the keyring allows. It must be the one that also has the
-    /// revocation lists from other nodes, which that of the settings lacks.
+    /// Accepts connections with certificates that `keyring` allows. Pass the keyring that also gets the
+    /// revocation lists from other nodes, not the keyring in `settings`.
     pub fn accept(
         self,
         settings: &Settings,
@@ -123,7 +123,7 @@ async fn listen(address: &str, audience: &'static str) -> Result<(TcpListener, S
 
 fn listen_at(address: SocketAddr) -> io::Result<(TcpListener, SocketAddr)> {
     let socket = if address.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
-    // The connections of the last run may still linger.
+    // Connections from before a restart may still be in TIME_WAIT.
     socket.set_reuseaddr(true)?;
     socket.bind(address)?;
     let local = socket.local_addr()?;

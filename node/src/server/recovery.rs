@@ -28,13 +28,13 @@ use tokio::time::sleep;
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 /// The number of such rounds between two warnings.
 const ROUNDS_PER_WARNING: usize = 120;
-/// The rounds after which a node that gets no snapshot looks at its own files again, because its disk may have recovered. They
-/// double each time, because that look may read the whole state.
+/// The number of rounds without a snapshot after which the node rechecks its own files, in case its disk has
+/// recovered. The number doubles each time, because a check may read the whole state.
 const FIRST_PATIENCE_ROUNDS: usize = 10;
 const MAX_PATIENCE_ROUNDS: usize = 600;
 /// The maximum number of repairs in one start. A disk that needs more is corrupting what is written to it.
 const MAX_REPAIRS: usize = 6;
-/// The words for the node's status after the last resort.
+/// The repair method in the node's status, if a peer's snapshot was needed.
 const WITH_SNAPSHOT: &str = "mended with the snapshot of another node";
 
 /// The contents of a node's data directory.
@@ -44,7 +44,7 @@ pub(super) struct Storage {
     pub log: LogStore,
 }
 
-/// The files to be opened.
+/// Opens and repairs the files.
 #[derive(Clone)]
 struct Opener {
     dir: PathBuf,
@@ -57,7 +57,7 @@ struct Opener {
 /// Damage that has been repaired.
 struct Repair {
     damage: Fault,
-    /// The words for the node's status that say how.
+    /// How the damage was repaired, for the node's status.
     method: &'static str,
 }
 
@@ -138,7 +138,7 @@ impl Opener {
         host::blocking(move || work(&opener)).await?
     }
 
-    /// Opens the state, and lends it to the peers.
+    /// Opens the state, and shares it with the peers.
     fn open_state(&self) -> Result<State, Fault> {
         self.starting.files.lend_state(None);
         let state = State::open(&self.dir, self.state.clone());
@@ -188,14 +188,14 @@ impl Opener {
         Ok(OpenOutcome::Damaged(Box::new(Damage { fault, log, applied, peers })))
     }
 
-    /// The damage because of which the log does not open. Fails if it is refused for another reason.
+    /// Returns the damage that keeps the log from opening. Fails with `refusal` if the cause is not damage.
     fn damage_of_log(&self, refusal: Fault) -> Result<Fault, Fault> {
         let log = self.starting.files.log();
         state::files::damage_of(log.clone())?;
         if !log.is_ok_and(|log| log.is_damaged() && !log.is_foreign_to(self.node)) {
             return Err(refusal);
         }
-        // raft-log does not pass on the number of an error, so a bad sector is known only now.
+        // raft-log drops the OS error code, so a bad sector is recognized as damage only here.
         let Fault::Io { path, source, .. } = refusal else { return Ok(refusal) };
         Ok(Fault::corrupt(
             path.display(),
@@ -204,8 +204,8 @@ impl Opener {
         ))
     }
 
-    /// Asks the peers until they have repaired the damage. Returns the words that say how, or none if the node should
-    /// open its own files again, which it considers after each `patience` rounds.
+    /// Asks the peers until the damage is repaired, and returns the repair method for the node's status.
+    /// Returns none if the node should reopen its own files, which is considered every `patience` rounds.
     async fn repair(&self, damage: &Damage, patience: usize) -> Result<Option<&'static str>, Fault> {
         let Damage { fault, log, applied, peers } = damage;
         let StartingNode { pool, progress, .. } = &*self.starting;
@@ -239,7 +239,8 @@ impl Opener {
                 Round::Waiting => {}
             }
             rounds += 1;
-            // The entries that were collected for a damaged log must not be dropped in vain.
+            // A damaged log is reopened only if it has become intact, because reopening drops the fetched
+            // entries.
             if rounds % patience == 0 && (!log.is_damaged() || self.on_disk(Opener::is_log_intact).await?) {
                 return Ok(None);
             }
@@ -259,8 +260,8 @@ impl Opener {
         self.starting.files.change_log(|| log.rewrite(self.node, new, self.log))
     }
 
-    /// The other members, by the file `MEMBERS` and by the newest state or snapshot. An older program has not
-    /// written that file.
+    /// The other members, from the file `MEMBERS` and from the newest state or snapshot. Older versions did
+    /// not write that file.
     fn known_peers(&self, applied: Option<Applied>) -> Result<BTreeMap<NodeId, Member>, Fault> {
         let snapshots = state::salvage::find_snapshots(&[&self.dir])?;
         let positions = applied.into_iter().chain(snapshots.into_iter().map(|snapshot| snapshot.applied));
@@ -296,8 +297,8 @@ impl Opener {
         let begins = if log.last_index() < applied { applied } else { purged };
         let snapshot = state.current_snapshot()?.map_or(0, |newest| newest.applied.index());
         if snapshot < begins {
-            // The newest snapshot is damaged, or older than the log's loss. A follower that got
-            // it would ask for entries that are gone.
+            // The newest snapshot is damaged, or ends before the log begins. A follower that got it would ask
+            // for entries that are gone.
             let built = state.build_snapshot()?.applied.index();
             tracing::warn!(
                 snapshot,

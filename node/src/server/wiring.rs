@@ -35,7 +35,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
 
-/// Makes a running node of its storage. It does not serve yet.
+/// Builds a running node from its storage. The node does not serve requests yet.
 pub(super) async fn assemble(
     settings: Settings,
     storage: Storage,
@@ -54,7 +54,7 @@ pub(super) async fn assemble(
     let consensus =
         Consensus::start(node, &settings.raft, log, state.clone(), pool.clone(), clock, applied_sender)
             .await
-            // Consensus knows only the text of a fault in the replay.
+            // Consensus keeps only a fault's text, so a panic is read from the state.
             .map_err(|fault| {
                 state
                     .fault()
@@ -217,7 +217,7 @@ pub(super) async fn assemble(
 
 fn start_tasks(shared: &Shared, settings: &Settings) {
     let Shared { tasks, consensus, state, proposer, .. } = shared;
-    // A restored node must demand seals from its first client on.
+    // A restored node must require sender signatures before it serves its first client.
     tasks.restrictions.follow();
     spawn(shared, "the restrictions", tasks.restrictions.clone().run());
     if settings.tick_interval != Duration::MAX {
@@ -248,7 +248,7 @@ fn spawn(shared: &Shared, name: &'static str, task: impl Future<Output = ()> + S
     });
 }
 
-/// Records the count of decisions once the log has been replayed after a start, so that they are not counted twice.
+/// Records the number of decisions after the replay at startup, so that the metrics do not count them twice.
 async fn record_replay(shared: Arc<Shared>, last_log_index: u64) {
     let mut applied = shared.applied.clone();
     if applied.wait_for(|applied| *applied >= last_log_index).await.is_ok() {

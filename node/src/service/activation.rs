@@ -81,8 +81,8 @@ pub(super) async fn screen_activations(
     Ok(refusals)
 }
 
-/// The lowest level that another member knows, with that member. Unreachable members are left to
-/// `gongji upgrade finalize`, which asks for `--without`.
+/// The lowest level that another member supports, and that member. Unreachable members are skipped: `gongji
+/// upgrade finalize` requires `--without` for them.
 async fn lowest_known_level(peers: &Peers) -> Option<KnownLevel> {
     let statuses = peers.statuses(StatusDetail::Full).await.into_iter();
     statuses

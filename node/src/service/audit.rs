@@ -13,7 +13,6 @@ use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinError;
 use tonic::Status;
 
-/// The interval of progress reports.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
 /// The number of progress reports that may wait for a slow client.
 const QUEUED_MESSAGES: usize = 4;
@@ -35,7 +34,7 @@ pub(super) fn start(
         let audit_progress = audit_progress.clone();
         move || {
             let result = audit::audit(&state, node, &audit_progress);
-            // The next audit may start only now, because this one has held much memory until here.
+            // The permit is held until here, because an audit uses much memory until it ends.
             drop(permit);
             result
         }

@@ -31,7 +31,7 @@ pub(super) struct Viewer {
     pub(super) origin: Origin,
     identity: Identity,
     person: Option<Person>,
-    /// The key with which it computes ids, if it has stated one.
+    /// The fingerprint of the sender's pseudonymisation key, if sent.
     pub(super) key: Option<KeyFingerprint>,
 }
 
@@ -120,7 +120,7 @@ impl Viewer {
         }
     }
 
-    /// Buffers the one entry of a whole request, such as a list.
+    /// Buffers a single audit log entry for a whole request, such as a list.
     pub(super) fn note_access(&self, shared: &Shared, subject: &str) {
         self.note_look(shared, LookKind::Request, subject);
     }
@@ -133,7 +133,7 @@ impl Viewer {
         }
     }
 
-    /// True if the viewer stands for a caller.
+    /// True if the viewer is authorized to act for a caller.
     fn speaks_for(&self, state: &State, caller: &Caller) -> bool {
         self.identity.speaks_for(caller, || area_of(state, caller))
     }
@@ -149,8 +149,8 @@ impl Viewer {
         self.identity.reads_everything() || (is_own && self.speaks_for(state, caller))
     }
 
-    /// True if the viewer may read what concerns a caller. The app reads for the person for whom it asks, and
-    /// otherwise for all persons.
+    /// True if the viewer may read a caller's data. The app may read that of the person whom it names in the
+    /// request, or of any person if it names none.
     pub(super) fn reads_for(&self, state: &State, caller: &Caller) -> bool {
         if self.identity.reads_everything() {
             return true;
@@ -161,13 +161,14 @@ impl Viewer {
         }
     }
 
-    /// True for the app, unless it asks for somebody else than the person who had this id at a position.
+    /// True if the viewer is the app, and names either no person or the person who had this id at `position`.
     pub(super) fn is_app_for(&self, state: &State, person: Person, position: Position) -> bool {
         self.person.is_none_or(|represented| state.was_meant(represented, person, position))
             && self.identity.speaks_for(&Caller::Person(person), || None)
     }
 
-    /// True if the app asks for the records of its own user, whom the ledger does not know yet. All her lists are empty.
+    /// True if the app asks for the records of its own user, whom the ledger does not know yet. All lists are
+    /// then empty.
     pub(super) fn is_new_user(&self, state: &State, person: Person) -> bool {
         self.person == Some(person) && self.identity.is_app() && state.find_person(person).is_none()
     }
@@ -248,8 +249,8 @@ impl Viewer {
         Err(status::status(Reason::CallerNotYours, message))
     }
 
-    /// Allows sums between areas only to provinces, the nation and auditors. Every province may see
-    /// all of them, because it checks the digest of the month.
+    /// Allows totals between areas only to provinces, the national agency and auditors. Every province may
+    /// see all of them, because it checks the digest of the month.
     pub(super) fn authorize_area_sums(&self) -> Result<Checked, Status> {
         if self.identity.reads_everything() || self.identity.is_province() {
             return Ok(Checked(()));
@@ -259,19 +260,19 @@ impl Viewer {
     }
 }
 
-/// The office and the pool of a caller, if it is an institution.
+/// The local office and the pooling area of a caller, if it is an institution.
 fn area_of(state: &State, caller: &Caller) -> Option<[Area; 2]> {
     let Caller::Institution(institution) = *caller else { return None };
     state.institutions.get(institution).map(|record| state.agencies_of(record.area))
 }
 
-/// The same, from the state of this node.
+/// Like `area_of`, but reads this node's state.
 fn registered_area(shared: &Shared, attempt: Attempt, caller: &Caller) -> Option<[Area; 2]> {
     area_of(&*shared.state.reader(attempt).ok()?, caller)
 }
 
-/// Waits for the newest register if an agency does not stand for an institution. That may have been registered a
-/// moment ago, and this node may lag.
+/// Catches up with the leader if an agency seems unauthorized for an institution, which may have been
+/// registered a moment ago.
 async fn refresh_register(shared: &Shared, identity: &Identity, callers: &[Caller]) -> Result<(), Status> {
     let may_be_stale = |attempt, caller: &Caller| {
         matches!(caller, Caller::Institution(_))
@@ -286,7 +287,7 @@ async fn refresh_register(shared: &Shared, identity: &Identity, callers: &[Calle
 
 /// Checks for each transaction if the sender may send it.
 ///
-/// Staff `may_give` only through a desk, which asks a second person about a large gift.
+/// Staff may send gifts only if `may_give`: through a desk, where a large gift needs two-person approval.
 pub(super) async fn authorize_transactions(
     shared: &Shared,
     identity: &Identity,
@@ -297,7 +298,7 @@ pub(super) async fn authorize_transactions(
         let callers: Vec<Caller> = transactions.iter().map(|transaction| transaction.caller).collect();
         refresh_register(shared, identity, &callers).await?;
     }
-    // A node that lags, or is still empty, must not take the level for a lower one.
+    // A node that lags, or is still empty, could otherwise authorize by an outdated rule level.
     let needs_system_from = |transaction: &Transaction| {
         let needs_desk = !may_give && transaction.call.is_gift();
         needs_desk
@@ -308,7 +309,7 @@ pub(super) async fn authorize_transactions(
     {
         shared.wait_until_fresh(None).await?;
     }
-    // The state is only read if the register is needed.
+    // The state is read only if the institution's area is needed.
     let may_send = |attempt, transaction: &Transaction| {
         let needs_system =
             needs_system_from(transaction).is_some_and(|level| is_level_active(&shared.state, level));
@@ -334,7 +335,7 @@ pub(super) async fn authorize_transaction(
     Err(unauthorized_transaction(identity))
 }
 
-/// Refuses to show the results of a caller for which the viewer does not stand.
+/// Refuses to show a caller's results unless `identity` is authorized to act for that caller.
 pub(super) async fn authorize_results(
     shared: &Shared,
     identity: &Identity,
@@ -352,7 +353,8 @@ fn unauthorized_caller(identity: &Identity) -> Status {
     status::status(Reason::CallerNotYours, &format!("{identity} does not speak for this caller"))
 }
 
-/// The error of a sender that may not send a transaction. For a job, that may lie in the caller or in the call.
+/// The error for an unauthorized transaction. If the certificate names a job, either the caller or the
+/// transaction type may be the cause.
 pub(super) fn unauthorized_transaction(identity: &Identity) -> Status {
     if !identity.has_job() {
         return unauthorized_caller(identity);
@@ -402,7 +404,7 @@ impl Visible for OfferNo {
 }
 
 impl Visible for ApplicationNo {
-    /// An application is between the donor and the province. Its answer may reveal the donor's balance.
+    /// Only the donor is a party, because the province's decision may reveal the donor's balance.
     fn parties(self, state: &State) -> Option<Parties> {
         state.relations[state.applications[self].relation].donor.parties(state)
     }

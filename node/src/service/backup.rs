@@ -76,7 +76,7 @@ async fn send_backup(
     Ok(())
 }
 
-/// Counts a backup or an archive that its client has stored and verified.
+/// Records the time of a backup or an archive that its client has verified.
 pub(super) fn confirm(shared: &Shared, cluster: &str, last: &LastTime) -> Result<(), Status> {
     if cluster != require_cluster(shared)? {
         return Err(status::bad_field("cluster", "is another cluster"));
@@ -94,7 +94,8 @@ fn write_backup(
     node: u64,
     clock: &Clock,
 ) -> Result<BackupStream, Status> {
-    // Each backup has a file of its own, so it must see the space that the others have left.
+    // Backups are written one at a time, so that each check of the free space includes the files of the
+    // others.
     static WRITE_LOCK: Mutex<()> = Mutex::new(());
     let _guard = WRITE_LOCK.lock();
     let snapshot = state.build_snapshot().map_err(fault_status)?;
@@ -150,7 +151,6 @@ async fn read_log_page(
     Ok((response, page.next.max(from + 1)))
 }
 
-/// Returns the cluster's id, or an error if no cluster was formed yet.
 fn require_cluster(shared: &Shared) -> Result<String, Status> {
     let cluster = shared.cluster_text();
     if cluster.is_empty() {

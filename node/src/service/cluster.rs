@@ -78,7 +78,7 @@ impl ClusterService {
         Ok(answers.first().map_or(0, |answer| answer.position.index))
     }
 
-    /// True if the ledger has begun, as far as this node has applied.
+    /// True if this node has applied the ledger's genesis transaction.
     async fn has_genesis(&self) -> Result<bool, Status> {
         self.shared.read(|state| state.ledger.is_some()).await
     }

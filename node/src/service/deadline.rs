@@ -21,7 +21,7 @@ use tonic::server::NamedService;
 /// A call ends up to this long before its deadline. Otherwise, the timer of tonic or of
 /// the client could end it first.
 const MAX_MARGIN: Duration = Duration::from_millis(5);
-/// Read-only methods. Their callers lose nothing with a late response.
+/// Read-only methods, for which a timeout does not leave an unknown outcome.
 const READ_ONLY_METHODS: [&str; 5] = [
     "/gongji.v1.Query/",
     "/gongji.v1.Ledger/GetReceipt",

@@ -40,7 +40,6 @@ pub(super) fn feed(
     subscription::open(shared, origin, from_index, last_entry, FeedEncoder { viewer })
 }
 
-/// Encodes the feed of one viewer.
 struct FeedEncoder {
     viewer: Viewer,
 }
@@ -73,8 +72,8 @@ impl StreamEncoder for FeedEncoder {
     }
 }
 
-/// Reduces an event to what the comparison of a book needs: the money that has moved, and the reference of a debit, by which
-/// it knows those of the bridge. None if no money has moved.
+/// Reduces an event to what reconciling a book needs: its postings, and a debit's reference, which identifies
+/// the bridge's debits. None if no money has moved.
 fn only_postings(event: pb::FeedEvent) -> Option<pb::FeedEvent> {
     let pb::FeedEvent { id, index, at, event, postings, .. } = event;
     let event = event.filter(|event| matches!(event.kind, Some(Kind::AccountDebited(_))));
@@ -116,8 +115,8 @@ pub(super) struct Decision<'a> {
     at: Stamp,
 }
 
-/// Converts the decisions of an entry. Answers that only repeat an earlier decision are left out. After a read from disk,
-/// `convert` gets a decision again.
+/// Converts the decisions of an entry, except answers that only repeat an earlier decision. `convert` must be
+/// safe to repeat, because it is retried after a read from disk.
 pub(super) fn map_decisions<T>(
     state: &State,
     record: &JournalRecord,
@@ -278,8 +277,8 @@ impl Visibility<'_> {
                 | Kind::QuotaImported(pb::QuotaImported { available, .. })
                 | Kind::OfferMade(pb::OfferMade { available, .. }),
             ) if !sees(PartyRole::Donor) => available.clear(),
-            // The unused rest of a quota is shown to its two parties, and to the institution, which has it in
-            // its result anyway.
+            // The unused quota is shown only to the relation's two parties, and to the institution, whose
+            // result has it anyway.
             Some(
                 Kind::Settled(pb::Settled { legs, .. })
                 | Kind::SpendAuthorised(pb::SpendAuthorised { legs, .. }),

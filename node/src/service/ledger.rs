@@ -1,4 +1,4 @@
-//! The service for clients that submit transactions, ask for receipts, and watch the decisions of the ledger.
+//! The service for clients that submit transactions, look up results, and watch the decisions of the ledger.
 
 use super::Reply;
 use super::authorization::{Viewer, authorize_results};

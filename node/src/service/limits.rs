@@ -12,7 +12,7 @@ const INSTITUTION_RATE: u32 = 200;
 /// The memory for long answers, and for all answers that clients have not read.
 const MAX_ANSWER_BYTES: usize = 256 << 20;
 
-/// Everything that the services ration.
+/// The budgets, rate limits and queues that all clients share.
 pub(crate) struct Limits {
     /// The transactions of clients that are not decided yet.
     pub undecided: Budget,
@@ -20,9 +20,9 @@ pub(crate) struct Limits {
     pub institution_rate: RateLimiter,
     /// The memory of long answers, and of all answers that clients have not read, in bytes.
     pub answers: Budget,
-    /// A client needs its turn here to read a page of the journal for a stream.
+    /// The queues in which streams wait to read a page of the journal.
     pub journal_reads: GroupQueues,
-    /// A client needs its turn here for each step of a long query.
+    /// The queues in which long queries wait before each step.
     pub scans: GroupQueues,
 }
 

@@ -1,10 +1,11 @@
-//! Sends an answer of many messages: a watch, a feed, a list, a reconciliation, a backup or the log.
+//! Sends a streaming response (a *long answer*): a watch, a feed, a list, a reconciliation, a backup or the
+//! log.
 //!
-//! All of them take their memory from one budget, `Shared::answers`, which also pays for the responses that
-//! connections have not written yet. An answer reserves its memory when it begins, or is refused. A task then produces
-//! one message after the other, as fast as the client takes them. If the client takes none for [`READ_TIMEOUT`], the
-//! task frees everything, and leaves only an error for it. Messages are lost only at the end, so a client that
-//! resumes after the last one that it has read misses nothing.
+//! All of them take their memory from one budget, `Limits::answers`, which also covers the responses that
+//! connections have not written yet. A stream reserves its memory when it begins, or is refused. A task then
+//! produces the messages as fast as the client reads them. If the client reads none for [`READ_TIMEOUT`], the
+//! task frees everything, and ends the stream with an error. Messages are lost only at the end, so a client
+//! that resumes after the last message that it has read misses nothing.
 
 use crate::listener::{Budget, Origin, Permit, answers_full};
 use futures::StreamExt;
@@ -21,7 +22,7 @@ use tonic::Status;
 
 /// The time that a client may take to read one message.
 const READ_TIMEOUT: Duration = Duration::from_secs(120);
-/// A message takes up to this many times its encoded size while it is not encoded.
+/// A decoded message takes up to this many times its encoded size in memory.
 const DECODED_SIZE_FACTOR: usize = 8;
 
 /// The kinds of long answers.
@@ -43,13 +44,13 @@ impl Kind {
             Kind::Subscription => 128 << 10,
             Kind::Reconciliation => 1 << 20,
             Kind::Backup => 4 << 20,
-            // It has a view of a checkpoint, too, whose files stay on the disk.
+            // A list also holds a view of a checkpoint, which keeps its files on disk.
             Kind::AccountList => 16 << 20,
         }
     }
 }
 
-/// The end of a long answer to which its task sends.
+/// The sending half of a streaming response.
 pub(super) struct AnswerSender<M> {
     messages: mpsc::Sender<Result<M, Status>>,
     budget: Budget,
@@ -81,10 +82,10 @@ where
         let _permit = permit;
         let Err(status) = produced.await else { return };
         if status::reason_of(&status) != Some(Reason::AnswerLate) {
-            // A message may still wait. If it is not read in time either, it is dropped below.
+            // Gives the client time to read a pending message. Otherwise, it is dropped below.
             timeout(READ_TIMEOUT, sender.reserve()).await.ok();
         }
-        // The error takes the place of an unread message. The client may go at any time.
+        // The error replaces an unread message. The client may disconnect at any time.
         if let Some(receiver) = unread.upgrade() {
             receiver.lock().try_recv().ok();
             sender.try_send(Err(status)).ok();
@@ -106,9 +107,10 @@ impl<M: Message> AnswerSender<M> {
         }
     }
 
-    /// Sends messages of any size. Fails if they exceed the reserved memory, and the budget has no room.
+    /// Sends messages of any size. Fails if they exceed the reserved memory, and the budget is exhausted.
     ///
-    /// Any room is enough, because a log entry cannot be read in parts, and may be larger than the client's share.
+    /// The budget may be overdrawn, because a log entry cannot be read in parts, and may be larger than the
+    /// client's share.
     pub(super) async fn send_page(&mut self, messages: Vec<M>) -> Result<(), Status> {
         let lengths: Vec<usize> = messages.iter().map(Message::encoded_len).collect();
         let bytes = lengths.iter().sum::<usize>() * DECODED_SIZE_FACTOR;

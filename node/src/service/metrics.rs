@@ -30,7 +30,6 @@ const DIGEST_INTERVAL: u64 = 1_000;
 /// The format of the metrics.
 pub(crate) const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
-/// Collects the metrics of one request.
 struct Metrics(Registry);
 
 impl Metrics {
@@ -104,7 +103,7 @@ pub(crate) fn render_starting(pool: &ConnectionPool, progress: &StartProgress) -
     metrics.text()
 }
 
-/// `phase` is none once the node has started.
+/// Adds the metrics of the startup. `phase` is none once the node has started.
 fn add_start(metrics: &mut Metrics, phase: Option<Phase>) {
     let current = phase.as_ref().map(Phase::name);
     let phases = PHASE_NAMES.map(|name| (name.to_owned(), (Some(name) == current).into())).to_vec();

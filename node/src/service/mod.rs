@@ -9,27 +9,27 @@
 //! port for nodes     Peer      Raft's messages, forwarded transactions, snapshots
 //! ```
 //!
-//! A service decides nothing about the ledger. It translates between a client and the parts of the
-//! node that do the work. A payment shows the steps of a call:
+//! A service decides nothing about the ledger. It translates between a client and the parts of the node that
+//! do the work. A payment shows the steps of a call:
 //!
-//! 1. `listener` has accepted the connection, and has checked that the holder of its certificate may
-//!    call this method at all.
-//! 2. [`ledger`] passes the message to `submit`, which converts it with [`wire`]. A malformed one
-//!    is refused here.
-//! 3. `authorization` checks that the sender speaks for the caller in the transaction. A hospital cannot
-//!    send payments of another one.
+//! 1. `listener` has accepted the connection, and has checked that the holder of its certificate may call
+//!    this method at all.
+//! 2. [`ledger`] passes the message to `submit`, which converts it with [`wire`]. A malformed one is refused
+//!    here.
+//! 3. `authorization` checks that the sender speaks for the caller in the transaction. A hospital cannot send
+//!    payments of another one.
 //! 4. [`crate::propose`] brings the transaction into the log, and returns the answer of the ledger.
 //! 5. The answer is converted back. A refusal by a rule is an answer too, not an error.
 //!
-//! A query first waits until this node's state is fresh enough for the client: see [`crate::read`].
-//! Then it reads through a `Reader`, which no entry can change meanwhile. Records that the client may
-//! not see are reported as missing, so that nobody can find out if they exist.
+//! A query first waits until this node's state is fresh enough for the client: see [`crate::read`]. Then it
+//! reads through a `Reader`, which no entry can change meanwhile. Records that the client may not see are
+//! reported as missing, so that nobody can find out if they exist.
 //!
 //! # Authorization
 //!
 //! `crate::trust::identity` has the permissions of each certificate for each method. `authorization` decides
-//! for which callers a sender may act, and which records it may read. `person_key` refuses a client with another
-//! pseudonymisation key.
+//! for which callers a sender may act, and which records it may read. `person_key` refuses a client with
+//! another pseudonymisation key.
 //!
 //! # Overload
 //!
@@ -44,10 +44,10 @@
 //!
 //! # Errors
 //!
-//! Errors have reasons from the catalogue in `proto/gongji/v1/reason.proto`. The most important
-//! difference is between "not done" and "unknown". A client may repeat a call that was not done as a
-//! new one. After an unknown outcome, it must send the same request id again. [`deadline`] makes sure
-//! that a call that ends late counts as unknown.
+//! Errors have reasons from the catalogue in `proto/gongji/v1/reason.proto`. The most important difference is
+//! between "not done" and "unknown". A client may repeat a call that was not done as a new one. After an
+//! unknown outcome, it must send the same request id again. [`deadline`] makes sure that a call that ends
+//! late counts as unknown.
 //!
 //! # Where to read on
 //!

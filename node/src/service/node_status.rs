@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// A lag of up to this many entries is not reported.
 const NEGLIGIBLE_LAG_ENTRIES: u64 = 20;
-/// A node that does not gain on the leader is reported once it lags by more entries.
+/// A node that is not catching up is reported once it lags by more entries than this.
 const WARNING_LAG_ENTRIES: u64 = 1_000;
 
 pub(super) fn of_node(shared: &Shared, survey: &Survey) -> pb::NodeStatus {
@@ -125,7 +125,7 @@ async fn peer_status(shared: &Shared, node: NodeId, member: &Member, digest_inde
             status.digest = hex::encode(digest);
             status.digest_index = digest_index;
             if status.fitness() == pb::Fitness::Starting {
-                // It does not know the membership yet.
+                // A starting node does not know the membership yet.
                 status.member = Some(member_to_proto(node, member));
                 status.voter = shared.consensus.status().voters.contains(&node);
             }
@@ -158,7 +158,7 @@ pub(super) fn response(
     let raft_status = shared.consensus.status();
     measure_lag(&mut nodes);
     let margin = assess_fitness(&mut nodes, &raft_status.voters);
-    // This node may not know yet that it, or its leader, was replaced, or who has won the election.
+    // The peers' statuses come first, because this node may not know the current leader yet.
     let (leader, term) = match current_leader(&nodes) {
         Some(leader) => (leader.node, leader.term),
         None => (raft_status.leader.unwrap_or(0), raft_status.term),
@@ -194,7 +194,7 @@ fn current_leader(nodes: &[pb::NodeStatus]) -> Option<&pb::NodeStatus> {
     nodes.iter().find(|node| node.role() == pb::Role::Leader && node.term == term)
 }
 
-/// Adds the leader's verdicts to those of the nodes themselves, and counts the voters that may fail.
+/// Combines each node's own fitness with the leader's view of it, and counts the voters that may still fail.
 fn assess_fitness(nodes: &mut [pb::NodeStatus], voters: &BTreeSet<NodeId>) -> pb::Margin {
     let leader = current_leader(nodes);
     let left_behind = leader.map(|leader| leader.left_behind.clone()).unwrap_or_default();

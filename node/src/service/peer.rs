@@ -43,9 +43,9 @@ use tonic::{Request, Response, Status, Streaming};
 
 /// The size of the chunks in which the list of a snapshot's pages is streamed.
 const PAGE_LIST_CHUNK_BYTES: usize = 64 << 10;
-/// Stands in a response for a leader that is not known.
+/// The `leader` in a response if no leader is known.
 const UNKNOWN_LEADER: NodeId = 0;
-/// Stands in a response for the read index, if this node does not lead.
+/// The `index` in a response if this node is not the leader.
 const NO_READ_INDEX: u64 = 0;
 
 /// The gRPC service `gongji.v1.Peer`.
@@ -67,8 +67,8 @@ impl PeerService {
         PeerService { shared, receiving: Arc::default() }
     }
 
-    /// Checks what every message must meet: its sender has the certificate of the node that it claims to be, it is
-    /// meant for this node, and this node has not lost data.
+    /// Checks what applies to every message: the sender has the certificate of the node that it claims to be,
+    /// the message is addressed to this node, and this node has not lost data.
     fn check_header(&self, identity: &Identity, header: Option<&pb::PeerHeader>) -> Result<Sender, Status> {
         let header = header.ok_or_else(|| status::bad_field("header", "is missing"))?;
         identity.authenticate_node(header.from)?;
@@ -108,8 +108,8 @@ impl PeerService {
         Ok(())
     }
 
-    /// Checks that this node still has the vote and the log entry that the sender remembers as its promise. If not,
-    /// this node's disk may have gone back in time.
+    /// Checks that this node still has the vote and the log entry that the sender remembers as its promise.
+    /// If not, this node's disk may have been reverted to an older state.
     fn check_promise(&self, header: &pb::PeerHeader) -> Result<(), Status> {
         let shared = &self.shared;
         if let Some(promise) = &header.promise
@@ -136,8 +136,8 @@ impl PeerService {
         Ok(sender)
     }
 
-    /// Checks the request of a node that repairs itself. It would wait for ever, unless it learns that it was removed, or
-    /// that the log entry which added it was never committed.
+    /// Checks a repairing node's request. Returns `NodeRemoved` if it was removed, or its addition was never
+    /// committed, because it would otherwise wait for ever.
     async fn check_unremoved_member(
         &self,
         identity: &Identity,
@@ -150,8 +150,9 @@ impl PeerService {
         self.check_member(identity, header)
     }
 
-    /// Checks a request for this node's log. A voter that has no entry yet knows no members, and has nothing to hide. It
-    /// must answer, because a repair without a leader waits for all voters.
+    /// Checks a request for this node's log. A voter with an empty log knows no members and has no data to
+    /// protect, so it answers any node. It must answer, because a repair without a leader waits for all
+    /// voters.
     async fn check_log_reader(
         &self,
         identity: &Identity,
@@ -163,7 +164,8 @@ impl PeerService {
         self.check_unremoved_member(identity, header).await
     }
 
-    /// Only a leader that a quorum has just confirmed can tell, because any other node may lack the newest membership.
+    /// True only on a leader that a quorum has just confirmed, because other nodes may lack the newest
+    /// membership.
     async fn is_certainly_no_member(&self, node: NodeId) -> bool {
         let consensus = &self.shared.consensus;
         let leads_without_it = || consensus.leads() && self.shared.pool.member(node).is_none();
@@ -185,7 +187,7 @@ impl PeerService {
     }
 }
 
-/// The error of a node whose log may lack what it has acknowledged, so that its end proves nothing.
+/// The error of a node whose data directory is a copy, so that its log may lack acknowledged entries.
 pub(super) fn copy_refusal() -> Status {
     Status::unavailable("this node's disk came back from a copy")
 }
@@ -384,12 +386,12 @@ impl pb::peer_server::Peer for PeerService {
         let undecodable = |error: codec::DecodeError| Status::invalid_argument(error.to_string());
         let mut content: SignedTransactions = codec::decode(&request.transactions).map_err(undecodable)?;
         if !request.senders.is_empty() {
-            // No run may reach into the transactions of other messages.
+            // The senders must not extend to the transactions of other messages.
             let senders: Senders = codec::decode(&request.senders).map_err(undecodable)?;
             content.senders = senders.slice(0, content.transactions.len());
         }
         if let Some(seals) = self.shared.required_signature_check() {
-            // A stolen node must not bring invented transactions into the log.
+            // A compromised node must not get forged transactions into the log.
             let checked = seals.check_forwarded(self.shared.clock.now(), &content);
             checked.map_err(|error| status::status(Reason::SealMissing, &error))?;
         }

@@ -1,7 +1,8 @@
-//! Refuses the calls of a client that computes the ids of persons with a key that the ledger does not have.
+//! Refuses the calls of a client that computes person ids with a pseudonymisation key that the ledger does
+//! not have.
 //!
-//! Under another key, every patient looks like a stranger without donors. So a client states the fingerprint of its key
-//! in the metadata [`proto::KEY_FINGERPRINT`].
+//! With a wrong key, every patient would appear to be unknown and without donors. So a client sends the
+//! fingerprint of its key in the metadata [`proto::KEY_FINGERPRINT`].
 
 use super::shared::Shared;
 use crate::trust::identity::Identity;
@@ -18,7 +19,7 @@ use tonic::body::Body;
 use tonic::codegen::{Service, http};
 use tonic::server::NamedService;
 
-/// The calls whose answers make a platform take cash, or stay at a node.
+/// The billing methods, where a wrong answer makes a platform charge cash or keep this node.
 const CALLS_OF_BILLS: [&str; 4] = [
     "/gongji.v1.Query/CheckDonors",
     "/gongji.v1.Query/Forecast",
@@ -26,7 +27,7 @@ const CALLS_OF_BILLS: [&str; 4] = [
     "/gongji.v1.Ledger/Submit",
 ];
 
-/// A service that gets no call with a wrong key.
+/// Wraps a service, and refuses calls with a wrong key fingerprint.
 #[derive(Clone)]
 pub(super) struct WithKeyCheck<S>(pub S, pub Arc<Shared>);
 
@@ -73,7 +74,8 @@ where
     }
 }
 
-/// Passes a key that the ledger has, and any key while it has none. Only the first can be known of a state of any age.
+/// Accepts a key that the ledger has, or any key while it has none. A stale state proves only the first case,
+/// so the node catches up before it decides the others.
 async fn check(shared: &Shared, stated: KeyFingerprint, sender: &Identity) -> Result<(), Status> {
     let is_recorded = || shared.read(|state| state.person_keys.get(()).map(|keys| keys.contains(&stated)));
     if is_recorded().await? == Some(true) {
@@ -88,8 +90,9 @@ async fn check(shared: &Shared, stated: KeyFingerprint, sender: &Identity) -> Re
     Err(refusal(shared, stated, sender, ""))
 }
 
-/// Sends the caller to its other nodes if the ledger has no person, as after a `cluster init` in place of `add-learner`. Once the
-/// scheme has started, those who enrol may go on, but still nobody who settles bills.
+/// Fails if the ledger has no persons, as after `cluster init` in place of `add-learner`, so that the client
+/// tries its other nodes. Once a key is recorded, clients may enrol persons, but those that settle bills are
+/// still refused.
 async fn ensure_in_use(shared: &Shared, sender: &Identity) -> Result<(), Status> {
     let settles = sender.is_institution() || sender.gateway_provinces().next().is_some();
     if shared

@@ -1,5 +1,5 @@
-//! Proves a decision to a client that may see it, and the ledger's history to everybody. Helps other nodes to
-//! do the same.
+//! Serves Merkle proofs of decisions to clients that may see them, and of the history to everybody. Peers get
+//! signatures and hashes for their proofs.
 
 use super::authorization::Viewer;
 use super::fault_status;
@@ -66,7 +66,7 @@ pub(super) async fn prove(
     Ok(pb::ProveResponse { proof: proof.to_string() })
 }
 
-/// Returns the newest head, and the proof that it continues the one with `since` log entries.
+/// Returns the newest signed tree head, and a consistency proof from the head with `since` log entries.
 pub(super) async fn get_head(
     shared: &Arc<Shared>,
     request: &pb::GetHeadRequest,
@@ -88,8 +88,8 @@ fn missing_hashes() -> Status {
     status::status(Reason::IndexCompacted, "this node does not have the oldest log entries: ask another node")
 }
 
-/// Returns this node's own head over this many log entries, and its key. Both are empty if it lacks the
-/// entries. Then the other node retries.
+/// Signs the tree head over `size` log entries, and returns it with this node's key. Both are empty if this
+/// node lacks the entries, and the peer then retries.
 pub(super) async fn own_head(shared: &Shared, size: u64) -> Result<pb::SignHeadResponse, Status> {
     shared.notary.wait_for_size(size).await;
     let Some(ours) = shared.notary.sign(size).await.map_err(fault_status)? else {
@@ -98,7 +98,7 @@ pub(super) async fn own_head(shared: &Shared, size: u64) -> Result<pb::SignHeadR
     Ok(pb::SignHeadResponse { header: None, head: ours.signed.to_string(), key: ours.key })
 }
 
-/// Returns the hashes with which another node continues the tree, as far as this node has them.
+/// Returns the hashes that a peer needs to extend the Merkle tree, if this node has them.
 pub(super) async fn tree_ends(
     shared: &Shared,
     size: u64,

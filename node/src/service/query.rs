@@ -4,7 +4,8 @@
 //! finds the records, and leaves out those that the client may not see. Then it converts the rest to
 //! messages. Long lists come in pages: see `pagination`.
 //!
-//! A query that needs the disk begins anew once its records are in memory: see [`state::miss`]. So it must be safe to repeat.
+//! A query that needs records from disk is restarted once they are in memory: see [`state::miss`]. So it must
+//! be safe to repeat.
 
 mod accounts;
 mod activity;
@@ -54,7 +55,6 @@ impl QueryService {
 /// The text for a person who is missing or hidden.
 const NO_SUCH_PERSON: &str = "there is no such person, or this certificate may not see the person";
 
-/// An answer, or an error.
 type Answered<T> = Result<T, Status>;
 
 /// A query that is being answered: the node that answers it, and the client who asks.
@@ -78,7 +78,7 @@ impl<'a> OpenQuery<'a> {
         OpenQuery { shared, viewer, is_fresh: AtomicBool::new(false) }
     }
 
-    /// Answers a request, with as many attempts as its reads from disk take.
+    /// Answers a request. `query` is retried whenever it needs records from disk.
     async fn answer<Q: Clone, A, F: Future<Output = Answered<Checked<A>>>>(
         &'a self,
         asked: Request<Q>,
@@ -102,8 +102,9 @@ impl Drop for OpenQuery<'_> {
     }
 }
 
-/// Answers queries for one record. A row has its table, the conversions of its id and of the record, and the
-/// text if there is none. A record that the viewer may not see gets the same text, which must be true of both.
+/// Generates the queries for a single record. Each row gives the table, the conversions of the id and of the
+/// record, and the not-found message. A record that the viewer may not see gets the same message, so its
+/// wording must cover both cases.
 macro_rules! records {
     ($(
         $method:ident($request_type:ident) -> $response_type:ident { $record:ident }:
@@ -172,7 +173,7 @@ impl QueryCall<'_> {
         self.viewer.note_look(self.shared, LookKind::Person, &subject);
     }
 
-    /// Notes the persons of a payment or a forecast, in one line.
+    /// Buffers one audit log entry for the persons of a payment or a dry run.
     fn note_persons_in(&self, kind: LookKind, ids: impl Iterator<Item = String>, occasion: &str) {
         let mut known = BTreeSet::new();
         let persons: Vec<String> =
@@ -182,7 +183,7 @@ impl QueryCall<'_> {
         }
     }
 
-    /// Notes a list, which has one line whomever it shows.
+    /// Buffers one audit log entry for a list, however many persons it shows.
     fn note_access(&self, subject: &str) {
         self.viewer.note_access(self.shared, subject);
     }

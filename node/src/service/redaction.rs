@@ -1,11 +1,12 @@
-//! Reduces a payment, a hold or a refund to the parts of the donors for whom a viewer reads.
+//! Redacts a payment, a hold or a refund to the shares of the donors whose data a viewer may read.
 //!
-//! A donor binds a relative alone, so the relative has never agreed to show her the bill. She sees the day, the
-//! institution and her amount. The area whose accounts have paid also sees what its statement has: the reference,
-//! the number of the bill, the fee and the case of a recovery. Everybody who reads for the patient or the payee sees all of it.
+//! A donor binds a relative unilaterally, so the relative has never agreed to show the bill. The donor sees
+//! the day, the institution and the donor's own amount. The area whose accounts have paid also sees what its
+//! statement has: the reference, the number of the bill, the fee and the case of a recovery. A viewer who may
+//! read the patient's or the payee's data sees everything.
 //!
-//! A reduced record is built from the fields that may be shown, so a new field stays hidden until it is listed
-//! here. Its amounts still add up: the amount is the sum of its legs, and nothing is paid otherwise.
+//! A redacted record is built from the fields that may be shown, so a new field stays hidden until it is
+//! listed here. Its amounts still add up: the amount is the sum of its legs, and all other parts are zero.
 
 use super::authorization::{Parties, Viewer};
 use ::ledger::decision::{LegRefunded, Skipped};
@@ -14,7 +15,7 @@ use ::ledger::state::{HoldNo, Payee, PaymentNo, PersonNo, RefundNo, RelationNo};
 use ::ledger::{Area, Event, Fen, Institution, RelationId, State};
 use proto::v1::{self as pb, PaymentState, event::Kind};
 
-/// The amount that stands for everything that is left out.
+/// The value of redacted amounts.
 const ZERO: &str = "0.00";
 
 /// The parties of a payment or a hold.
@@ -31,7 +32,7 @@ pub(super) struct BillParties {
 #[derive(Clone, Copy)]
 struct Source {
     relation: RelationNo,
-    /// The area that owes its part. None for a part of a hold, and if it was skipped.
+    /// The area that owes this relation's share. None for a hold, and for a skipped relation.
     payer: Option<Area>,
 }
 
@@ -44,7 +45,8 @@ pub(super) enum Disclosure {
 /// The parts of a bill that a viewer sees.
 pub(super) struct DonorParts {
     relations: Vec<RelationId>,
-    /// True if the viewer reads for an area that owes a part. It has the invoice in its statement.
+    /// True if the viewer acts for an area that owes a share, whose statement shows the bill's details
+    /// anyway.
     has_invoice: bool,
 }
 
@@ -89,7 +91,7 @@ impl BillParties {
             | Event::DebtSet { payment, .. } => {
                 Some(BillParties::of_payment(state, state.payments.find(payment)?))
             }
-            // The event before says what was undone.
+            // The preceding event identifies what was reversed.
             Event::Reversed { .. } => BillParties::of_event(state, events, number.checked_sub(1)?),
             _ => None,
         }
@@ -107,7 +109,7 @@ impl BillParties {
         })
     }
 
-    /// What a viewer sees who reads neither for the patient nor for the institution.
+    /// The disclosure for a viewer who may read neither the patient's nor the institution's data.
     pub(super) fn disclosure_to_others(
         &self,
         state: &State,
@@ -162,7 +164,7 @@ impl DonorParts {
         wire::relation_from_proto("relation", relation).is_ok_and(|id| self.relations.contains(&id))
     }
 
-    /// The items of a message whose relation is one of the viewer's.
+    /// Keeps only the items whose relation the viewer may see.
     fn own<T>(&self, mut items: Vec<T>, relation: impl Fn(&T) -> &String) -> Vec<T> {
         items.retain(|item| self.has_id(relation(item)));
         items
@@ -221,7 +223,7 @@ impl DonorParts {
         }
     }
 
-    /// The viewer's part of a bill, which is in this payment.
+    /// Redacts the row of a bill to the viewer's share of `payment`.
     pub(super) fn bill(
         &self,
         state: &State,
@@ -289,7 +291,7 @@ impl DonorParts {
         let places: Vec<usize> =
             paid.filter(|(_, leg)| self.has(state, leg.relation)).map(|(place, _)| place).collect();
 
-        // A part names its leg by the number that it has in the reduced payment.
+        // Renumbers the legs to match their positions in the redacted payment.
         let parts = record.legs.iter().zip(whole.legs).filter_map(|(part, message)| {
             let (leg, _) = (0..).zip(&places).find(|(_, place)| **place == usize::from(part.place))?;
             Some((part.amount, pb::RefundPart { leg, ..message }))

@@ -1,16 +1,16 @@
 //! Answers HTTP requests with JSON, by calling the gRPC services of this node.
 //!
-//! The methods of the API have their paths as options, `get` and `post`. The descriptors do the rest: a part
-//! of the path or the query becomes the field of the request with the same name, and the response becomes
-//! JSON. The call takes the same way as one from a gRPC client, with the same checks and limits.
+//! The API's methods declare their paths in the protobuf options `get` and `post`. Each path or query
+//! parameter sets the request's field of the same name, and the response is converted to JSON. The call
+//! passes the same checks and limits as that of a gRPC client.
 //!
 //! ```text
 //! GET /v2/months/2026-10/obligations?payer_province=32
 //!     Query.ListObligations { month: "2026-10", payer_province: "32" }
 //! ```
 //!
-//! Each route exists below `/v1`, as the options have it, and below `/v2`. Both answer alike.
-//! `docs/openapi.json` describes `/v2`. The tests make it from the same options.
+//! Each route exists below `/v1`, as declared in the options, and below `/v2`. Both answer alike.
+//! `docs/openapi.json` describes `/v2`. The tests generate it from the same options.
 
 mod applications;
 mod call;
@@ -53,13 +53,13 @@ const IDEMPOTENCY_KEY: &str = "idempotency-key";
 const LAST_EVENT_ID: &str = "last-event-id";
 /// The path that makes request ids.
 const REQUEST_ID_PATH: &str = "/v1/request-id";
-/// The path of the feed in pages, for clients that cannot read a response without an end.
+/// The path of the paginated feed, for clients that cannot read a streaming response.
 const FEED_PAGE_PATH: &str = "/v1/events";
 /// The text for a transaction without a request id.
 const MISSING_REQUEST_ID: &str = "is missing: GET /v1/request-id makes one. Store it before you send the transaction, and send the \
                      same one whenever you try again. Then nothing is paid twice";
 
-/// The ends of the paths that a release has removed, in gRPC and in HTTP, each with the step to take.
+/// The suffixes of removed gRPC and HTTP paths, each with a message that names the replacement.
 const REMOVED_PATHS: [(&str, &str); 2] = [
     ("/gongji.v1.Query/ListRisks", "ListRisks was removed: use ListAid"),
     ("/risks", "this path was removed: use /v2/months/{month}/aid"),
@@ -98,7 +98,7 @@ pub(crate) fn routes(services: &LimitedRoutes) -> Router {
     })
 }
 
-/// The step to take if a path was removed.
+/// The advice for a removed path.
 fn removal(uri: &http::Uri) -> Option<&'static str> {
     REMOVED_PATHS.iter().find(|(end, _)| uri.path().ends_with(end)).map(|(_, step)| *step)
 }
@@ -175,7 +175,8 @@ impl Service<http::Request<Body>> for ClientRoutes {
                 Err(status) => return Ok(response::error_response(&status).map(Body::new)),
             };
             let request = http::Request::from_parts(head, axum::body::Body::from(body));
-            // A page in a browser must not use the certificate of its reader. Programs send no such header.
+            // A web page must not use the client certificate in its visitor's browser. Only browsers send
+            // `Origin`.
             if request.headers().contains_key("origin") || !has_local_host(&request) {
                 let refused = Status::permission_denied("pages in browsers must use the port of the console");
                 return Ok(response::error_response(&refused).map(Body::new));
@@ -185,9 +186,9 @@ impl Service<http::Request<Body>> for ClientRoutes {
     }
 }
 
-/// True if a request names this machine by its address or as localhost, or comes with a certificate. Any
-/// other name may belong to a page of somebody else, who has pointed it to this machine to read the answers
-/// (DNS rebinding).
+/// True if the request's host is an IP address or localhost, or the client has a certificate. Any other host
+/// name may belong to an attacker's page that points it at this machine to read the responses (DNS
+/// rebinding).
 pub(crate) fn has_local_host<B>(request: &http::Request<B>) -> bool {
     let connection = request.extensions().get::<ConnectionInfo>();
     if !connection.is_some_and(|connection| matches!(connection.identity, Identity::Anyone)) {
@@ -201,7 +202,7 @@ pub(crate) fn has_local_host<B>(request: &http::Request<B>) -> bool {
     })
 }
 
-/// The paths that an option of methods has, each with its method.
+/// The HTTP paths that the protobuf option `get` or `post` declares, each with its method.
 fn paths(option: &str) -> Vec<(String, MethodDescriptor)> {
     let option = json::POOL
         .get_extension_by_name(&format!("gongji.v1.{option}"))
@@ -254,7 +255,6 @@ async fn handle_get(
     }
 }
 
-/// The method behind [`FEED_PAGE_PATH`].
 fn feed_method() -> MethodDescriptor {
     let service = json::POOL.get_service_by_name("gongji.v1.Ledger");
     let method = service.and_then(|service| service.methods().find(|method| method.name() == "Feed"));
@@ -310,7 +310,7 @@ async fn handle_post(
             .await
     };
     response.await.map_err(|status| match status::field_of(&status) {
-        // The field of the request is the whole body here.
+        // The body is the transaction, so field names lose that prefix.
         Some((field, problem)) => {
             status::bad_field(field.strip_prefix("transaction.").unwrap_or(&field), &problem)
         }

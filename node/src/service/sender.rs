@@ -1,4 +1,4 @@
-//! Names the sender of a message, as the log records it and as watches show it.
+//! Identifies the sender of a message, for the log and for watches.
 
 use crate::trust::identity::Identity;
 use ::ledger::{Reference, Sender, Senders};
@@ -7,7 +7,7 @@ use proto::{status, v1 as pb};
 use tonic::Status;
 use tonic::metadata::MetadataMap;
 
-/// The longest name and serial number that are recorded whole.
+/// Longer names and serial numbers are truncated to this length.
 const MAX_RECORDED_BYTES: usize = 64;
 
 /// The sender of a call: the holder of the certificate, and the members of staff that the metadata name.
@@ -27,7 +27,8 @@ pub(super) fn sender_of(identity: &Identity, metadata: &MetadataMap) -> Result<S
     Ok(Sender { name, serial, staff, approver })
 }
 
-/// The senders of the decisions in a watch. A decision whose cause is hidden has the caller `node`, and no transaction.
+/// The senders of the decisions in a watch, run-length encoded. Skips redacted decisions, which have the
+/// caller `node` and no transaction.
 pub(super) fn sender_runs(senders: &Senders, decisions: &[pb::Decision]) -> Vec<pb::SenderRun> {
     let is_hidden = |decision: &&pb::Decision| {
         let caller = decision.caller.as_ref().and_then(|caller| caller.who.as_ref());

@@ -32,11 +32,10 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tonic::Status;
 
-/// Messages need a seal this many log entries before the log does, because other entries may be appended
-/// while a message waits to be proposed.
+/// A node requires sender signatures this many log entries before the log does, because other entries may be
+/// appended while a message waits to be proposed.
 const SIGNATURE_LEAD_ENTRIES: u64 = 10_000;
 
-/// The timeout of a readiness check.
 const READY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A running node, as its services see it.
@@ -62,7 +61,7 @@ pub(crate) struct Shared {
     pub seals: Option<Arc<SignatureCheck>>,
     /// The browsers that have signed in. None if everybody on this machine may use the console.
     pub sessions: Option<Sessions>,
-    /// A simulated node has none.
+    /// None on a simulated node.
     pub audit_log: Option<Arc<AuditLog>>,
     pub clock: Clock,
     /// The commit from which the program was built.
@@ -75,7 +74,7 @@ pub(crate) struct Shared {
     pub fatal: FatalSignal,
 }
 
-/// What the services measure. All of it begins anew at a start.
+/// The services' counters and statistics. They are reset when the node restarts.
 #[derive(Default)]
 pub(crate) struct Counters {
     /// The time of the last message from a leader, by this node's clock, in milliseconds.
@@ -88,11 +87,11 @@ pub(crate) struct Counters {
     pub wrong_person_keys: AtomicU64,
     /// The number of open watches, feeds and reads of the log.
     pub journal_readers: AtomicU64,
-    /// The payments of the last two minutes, as far as somebody has asked.
+    /// The payments of the last two minutes, collected on demand.
     pub activity: Activity,
     /// The durations of calls at the ports for nodes, clients and browsers.
     pub call_times: CallTimes,
-    /// The decisions in the entries that were applied again after the start. Set once they are.
+    /// The counts of decisions after the replay at startup. Unset until the replay is done.
     pub replayed: OnceLock<Decisions>,
     /// The number of violations that the last audit has found.
     pub audit_findings: AtomicU64,
@@ -104,7 +103,7 @@ impl Shared {
         self.state.reader(attempt).map_err(fault_status)
     }
 
-    /// Reads the ledger, with as many attempts as the reads from disk take.
+    /// Runs `read` on the ledger, and retries it whenever it needs records from disk.
     pub async fn read<T>(&self, mut read: impl FnMut(&Reader<'_>) -> T) -> Result<T, Status> {
         retry(|attempt| std::future::ready(self.reader(attempt).map(|reader| read(&reader)))).await
     }
@@ -141,7 +140,8 @@ impl Shared {
         read.await.map_err(task_status)?
     }
 
-    /// Returns the verifier of seals if messages must be sealed now. The genesis entry needs no seal.
+    /// Returns the verifier of sender signatures if messages must be signed now. The genesis entry needs no
+    /// signature.
     pub fn required_signature_check(&self) -> Option<&SignatureCheck> {
         let expected_index = *self.applied.borrow() + SIGNATURE_LEAD_ENTRIES;
         let seals = self
@@ -161,7 +161,8 @@ impl Shared {
 
     /// Waits until this node's state has the requested consistency. The default is linearizable.
     ///
-    /// A node that has no ledger yet never answers by itself. Its caller would take that for true of the cluster.
+    /// A node that has no ledger yet never answers locally, because the client would conclude that the
+    /// cluster has none.
     pub async fn wait_until_fresh(&self, consistency: Option<&pb::Consistency>) -> Result<(), Status> {
         if self.is_joining() {
             return Err(status::status(Reason::NotFormed, ""));
@@ -173,8 +174,8 @@ impl Shared {
         Ok(self.reads.wait(freshness).await?)
     }
 
-    /// The consistency with which a node that is empty, catching up or removed does not answer. A node answers alone only
-    /// after a leader with a quorum has told it, since its start, how far the log goes.
+    /// A consistency level that allows a local read, except on a node that is empty, catching up or removed.
+    /// It is linearizable until a leader with a quorum has told this node, since its start, the commit index.
     pub fn caught_up(&self) -> pb::Consistency {
         use pb::consistency::Level;
         let status = self.consensus.status();

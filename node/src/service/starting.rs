@@ -1,8 +1,8 @@
 //! Answers at the node's ports while it starts, which can take hours.
 //!
-//! Operators get its status, and monitoring its progress. Peers may borrow what it can read (`lend`), because they may be
-//! starting, too, and wait for just that. Every other call fails at once with `NODE_STARTING`, so that its client asks
-//! another node. Certificates and rights are checked as usual.
+//! Operators get its status, and monitoring its progress. Peers can fetch its readable data (`lend`), because
+//! they may be starting, too, and need that data for a repair. Every other call fails at once with
+//! `NODE_STARTING`, so that its client asks another node. Certificates and rights are checked as usual.
 
 mod lend;
 
@@ -61,7 +61,7 @@ impl StartingNode {
         }
     }
 
-    /// The status for operators. It has no margin, because the node knows nothing about the others.
+    /// The status for operators. It has no quorum margin, because the node knows nothing about its peers yet.
     async fn cluster_status(
         self: Arc<Self>,
         _: Request<pb::StatusRequest>,
@@ -81,7 +81,7 @@ impl StartingNode {
         refusing_the_rest(routes)
     }
 
-    /// The same, within the limits of that port.
+    /// `peer_routes`, with that port's limits.
     pub fn limited_peer_routes(self: &Arc<Self>) -> LimitedRoutes {
         LimitedRoutes::new(
             self.peer_routes(),

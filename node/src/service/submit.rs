@@ -79,7 +79,7 @@ impl SubmitError {
     /// Converts the error to the response to a single transaction.
     fn into_reply(self) -> Result<pb::Result, Status> {
         match self {
-            // The seal is a field of the request, not of the transaction.
+            // The sender signature is a field of the request, not of the transaction.
             SubmitError::Malformed(error) if error.field == "seal" => Err((*error).into()),
             SubmitError::Malformed(error) => {
                 Err(status::bad_field(&format!("transaction.{}", error.field), &error.problem))
@@ -148,11 +148,11 @@ struct Submission {
     requests: Vec<Result<RequestId, SubmitError>>,
     /// The transactions that have passed all checks so far.
     transactions: Vec<Transaction>,
-    /// Present if the sender has sealed the message.
+    /// Present if the sender has signed the message.
     sealed: Option<SignedMessage>,
 }
 
-/// A seal that is not verified yet, with all transactions in the form in which they were signed.
+/// A sender signature that is not verified yet, with all transactions in the form in which they were signed.
 struct SignedMessage {
     seal: pb::Seal,
     transactions: Vec<pb::Transaction>,
@@ -179,7 +179,7 @@ impl Submission {
         }
     }
 
-    /// Removes the transactions that fail a check, and records their errors. In a sealed message, the check
+    /// Removes the transactions that fail a check, and records their errors. In a signed message, the check
     /// also gets each transaction as it was signed.
     fn retain(
         &mut self,
@@ -309,7 +309,8 @@ impl Submitter {
     async fn admit(&self, submission: &mut Submission) -> Result<(Permit, Option<MessageSignature>), Reason> {
         let Submitter { shared, origin, identity, .. } = self;
 
-        // A message must not wait for the join, because the cluster may have revoked its certificate.
+        // A joining node refuses at once, because it may not know yet that the sender's certificate is
+        // revoked.
         if shared.is_joining() {
             return Err(Reason::NoLeader);
         }
@@ -324,8 +325,8 @@ impl Submitter {
         }
         let permit = shared.limits.undecided.try_acquire(*origin, count).ok_or(Reason::Overloaded)?;
 
-        // Authorization may wait for the leader: an agency speaks for the institutions in its area, and so
-        // needs the newest register.
+        // Authorization may wait for the leader: an agency acts for the institutions in its area, and so
+        // needs their newest records.
         let authorized =
             authorize_transactions(shared, identity, &submission.transactions, self.is_at_desk).await;
         let authorized =
@@ -379,7 +380,8 @@ impl Submitter {
         Ok((permit, seal.unwrap_or_default()))
     }
 
-    /// Removes a province's report that it has caught up, unless its checklist is done. The contract knows of no restore.
+    /// Refuses a province's catch-up report unless its checklist is done. The contract cannot, as it knows
+    /// nothing of restores.
     async fn screen_reports(&self, submission: &mut Submission) -> Result<(), Reason> {
         let reporter = |transaction: &Transaction| match (transaction.caller, &transaction.call) {
             (Caller::Province(province), Call::ReportCaughtUp(report)) if !report.withdrawn => Some(province),
@@ -429,7 +431,7 @@ impl Submitter {
         Ok(())
     }
 
-    /// Verifies the seal of a message, if it has one.
+    /// Verifies the sender signature of a message, if it has one.
     fn verify_signature(&self, submission: &Submission) -> Result<Option<MessageSignature>, wire::BadField> {
         let Some(sealed) = &submission.sealed else { return Ok(None) };
         let Some(seals) = &self.shared.seals else {
@@ -440,9 +442,9 @@ impl Submitter {
     }
 }
 
-/// Prepares the transactions of an unsealed message for the log. Their `signature` field is cleared,
-/// because nobody checks it and the log would keep it for ever. It stays if the ledger has remembered the
-/// request's answer with it.
+/// Prepares the transactions of an unsigned message for the log. Their `signature` field is cleared, because
+/// nobody checks it and the log would keep it for ever. The field stays in a repeated request whose original
+/// was recorded with it.
 async fn strip_signatures(shared: &Shared, mut transactions: Vec<Transaction>) -> SignedTransactions {
     if transactions.iter().any(|transaction| !transaction.signature.is_empty())
         && is_level_active(&shared.state, ::ledger::level::IGNORED_SIGNATURES)

@@ -65,13 +65,14 @@ impl JournalReader {
         self.shared.read_journal(from, max_bytes, convert).await
     }
 
-    /// Refuses a reader whose last entry is not in this log, although its index is. Waits until this node has applied that index.
+    /// Checks that the last entry that the reader has seen (`mark`) matches this log's entry at that index.
+    /// Waits until this node has applied that index.
     pub(super) async fn check_last_entry(&self, mark: String, from: u64) -> Result<(), Status> {
         if mark.is_empty() {
             return Ok(());
         }
         let index = mark.split_once('-').and_then(|(index, _)| index.parse::<u64>().ok());
-        // The caller limits the wait for the entries before `from`, and for no others.
+        // The wait below has no timeout. The caller bounds it only for entries before `from`.
         let index = index.filter(|index| *index < from || *index <= *self.shared.applied.borrow());
         let index =
             index.ok_or_else(|| status::bad_field("last_entry", "must be a value that a node has sent"))?;
@@ -154,7 +155,7 @@ fn check_not_rolled_back(shared: &Shared, from: u64) -> Result<(), Status> {
     Err(status::with_metadata(Reason::IndexInFuture, &message, &metadata))
 }
 
-/// The transactions of a journal record, with the seals of their senders.
+/// The transactions of a journal record, with their sender signatures.
 pub(super) fn transactions_of(record: &JournalRecord) -> Result<&SignedTransactions, Status> {
     let decoded = record.batch.signed().map(|(_, signed)| signed);
     decoded.map_err(|error| Status::data_loss(format!("entry {}: {error}", record.index)))

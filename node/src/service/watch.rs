@@ -24,7 +24,7 @@ use tonic::{Request, Response, Status};
 const MAX_MESSAGE_BYTES: usize = 4_000_000;
 /// The bytes that are reserved in each part of an entry for its envelope.
 const ENVELOPE_BYTES: usize = 16;
-/// The bytes that protobuf adds to each decision or seal, for its tag and its length.
+/// The bytes that protobuf adds to each decision or signature, for its tag and its length.
 const FIELD_OVERHEAD_BYTES: usize = 6;
 
 /// Sends the decisions from an index on to a client.
@@ -54,7 +54,6 @@ pub(super) fn watch(
     Ok(response)
 }
 
-/// Encodes the watch of one client.
 struct WatchEncoder {
     viewer: Viewer,
     request: pb::WatchRequest,
@@ -82,7 +81,6 @@ impl StreamEncoder for WatchEncoder {
 }
 
 impl WatchEncoder {
-    /// Converts a journal record.
     fn entry(&self, state: &State, record: &JournalRecord) -> Result<pb::Entry, Status> {
         let decisions = map_decisions(state, record, |ledger, decision| self.decision(ledger, decision))?;
         let decisions: Vec<_> = decisions.into_iter().flatten().collect();
@@ -123,7 +121,7 @@ impl WatchEncoder {
             transaction: self.request.with_transactions.then(|| wire::transaction_to_proto(transaction)),
             ..wire::decision_to_proto(transaction.caller, transaction.request, answer)
         };
-        // A load that resumes looks for its own transactions, and needs no others.
+        // A loader that resumes needs only its own transactions.
         if self.viewer.identity().is_loader() {
             return Ok(self.viewer.identity().may_send(transaction, false, || None).then(in_full));
         }
@@ -139,7 +137,7 @@ impl WatchEncoder {
         if visible.events.is_empty() {
             return Ok(None);
         }
-        // Clients expect a transaction with every caller but `node`.
+        // Clients accept a missing transaction only with the caller `node`.
         let mut decision = if visible.shows_cause && !visible.hides_bill {
             in_full()
         } else {
@@ -162,7 +160,7 @@ fn max_message_bytes<T>(request: &Request<T>) -> usize {
     }
 }
 
-/// Splits an entry into parts of at most `max_bytes`. A single decision or seal is never split.
+/// Splits an entry into parts of at most `max_bytes`. A single decision or signature is never split.
 fn split_entry(mut entry: pb::Entry, max_bytes: usize) -> Vec<pb::Entry> {
     if entry.encoded_len() <= max_bytes {
         return vec![entry];

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::sleep;
 
-/// The interval of signatures. The lines of this time can be cut off unnoticed.
+/// The interval between signatures. Lines written since the last signature could be removed undetected.
 const SIGN_INTERVAL: Duration = Duration::from_secs(60);
 /// The interval at which a node looks for its key, which it gets with its first log entry.
 const KEY_INTERVAL: Duration = Duration::from_secs(1);

@@ -12,15 +12,15 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout};
 
-/// The longest interval of the samples. It is also that of a node whose autopilot is off.
+/// The maximum interval between samples. It also applies while the autopilot is off.
 const MAX_SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
-/// The number of samples within the shorter one of the two times in the settings, if the interval is not the longest.
+/// The minimum number of samples within `replace_after` or `steady_for`, whichever is shorter.
 const MIN_SAMPLES: u32 = 4;
-/// The time for which an action is awaited. A change of the voters goes on after it.
+/// How long to wait for an action. A membership change continues after this timeout.
 const ACTION_TIMEOUT: Duration = Duration::from_secs(30);
 /// The time for which a new leader is awaited. If the transfer fails, this node may be elected again, and must go on sampling.
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(5);
-/// The name of the autopilot in the trail.
+/// The name of the autopilot in the audit log.
 const AUDIT_LOG_NAME: &str = "autopilot";
 
 /// The task that runs the autopilot.
@@ -43,11 +43,11 @@ impl Autopilot {
         }
     }
 
-    /// Adds a sample to the history. There is none unless the autopilot is on, and this node is a fit leader: an unfit one
-    /// would blame the others for its own fault.
+    /// Adds a sample to the history. Returns none unless the autopilot is on and this node is a fit leader:
+    /// an unfit leader would blame the others for its own fault.
     async fn sample(&self, history: Option<History>) -> Option<History> {
         let is_fit_leader = || self.consensus.leads() && self.health.fitness() == Fitness::Fit;
-        // Every node notes its role, because the next leader asks for it.
+        // Every node records whether it leads, because the next leader asks for that.
         self.led_ago();
         if !is_fit_leader() {
             return None;
@@ -67,7 +67,7 @@ impl Autopilot {
             if !is_relevant || !status.responsive.contains(&node) {
                 return None;
             }
-            // With the newest digest, the response would carry the whole membership.
+            // Names an index, because the response to `NEWEST_DIGEST` would carry the whole membership.
             self.peers.fetch_status(node, &member, status.applied, StatusDetail::Full).await.ok()
         });
         Some(reports.await)
@@ -81,7 +81,7 @@ impl Autopilot {
         self.report_missing_candidates(decision.without_candidate);
         let (Some(action), Some(history)) = (decision.action, history) else { return };
 
-        // The first line stays if this node dies in the middle.
+        // Recorded first, so that there is a trace if this node dies during the action.
         self.record(action, "begun");
         let outcome = timeout(ACTION_TIMEOUT, self.execute(action, history.status())).await;
         match outcome.unwrap_or_else(|_| Err("not decided yet".into())) {
@@ -111,7 +111,7 @@ impl Autopilot {
         Ok(format!("at index {index}, the voters are {voters:?}"))
     }
 
-    /// Raises or clears the warning, and records each voter once while it lasts.
+    /// Updates the warning about irreplaceable voters, and logs each new one.
     fn report_missing_candidates(&self, voters: BTreeSet<NodeId>) {
         let reported = std::mem::replace(&mut self.status.lock().without_candidate, voters.clone());
         for voter in voters.difference(&reported) {
@@ -122,7 +122,7 @@ impl Autopilot {
         }
     }
 
-    /// Writes a line to the log and to the trail.
+    /// Writes a line to the process log and to the audit log.
     fn record(&self, action: impl ToString, outcome: &str) {
         let action = action.to_string();
         tracing::warn!(action, outcome, "the autopilot steps in");
@@ -131,7 +131,7 @@ impl Autopilot {
         }
     }
 
-    /// Notes if this node leads, and returns the time since it last lost the lead or gave it up.
+    /// Records whether this node leads, and returns the time since it last lost or gave up the leadership.
     pub fn led_ago(&self) -> Option<Duration> {
         // The status is read under the lock, so that an older one never follows a newer one.
         let mut autopilot = self.status.lock();

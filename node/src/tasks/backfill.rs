@@ -1,7 +1,7 @@
-//! Fills the gaps of the journal with the records of other nodes, as far as this node is set to keep them.
+//! Fills the gaps of the journal with the records of other nodes, within this node's retention limit.
 //!
-//! The newest gap comes first. The journal itself says what is missing, so the work goes on after a restart. A gap that no
-//! node can fill is tried again with a backoff, because a node that has it may come back.
+//! The newest gap comes first. The gaps are found in the journal itself, so the work resumes after a restart.
+//! A gap that no node can fill is tried again with a backoff, because a node that has it may come back.
 
 mod sources;
 
@@ -29,9 +29,9 @@ const MAX_RATE: f64 = 4e6;
 const REST_FACTOR: u32 = 2;
 /// Backfill leaves this much of the disk free, or a tenth of a smaller disk.
 const RESERVED_BYTES: u64 = 16 << 30;
-/// The entries of the first window of a journal with a limit.
+/// The number of entries in the first window, if the journal has a size limit.
 const FIRST_WINDOW_ENTRIES: u64 = 16;
-/// A window has at most this many times the entries of the one before.
+/// The maximum factor by which a window's number of entries grows.
 const MAX_WINDOW_GROWTH: u64 = 16;
 
 /// The task that fills the gaps.
@@ -62,15 +62,14 @@ impl Backfill {
     }
 }
 
-/// The running task.
 struct Filler<'a> {
     task: &'a Backfill,
     /// The last range that was filled.
     window: Window,
 }
 
-/// The size of a range of entries. A journal with a limit fills a gap from its end, in windows whose size follows from
-/// the one before, because nobody knows the sizes of missing entries.
+/// The size of a range of entries. A size-limited journal fills a gap from its end, and sizes each window by
+/// the previous one, since missing entries have unknown sizes.
 #[derive(Clone, Copy)]
 struct Window {
     entries: u64,
@@ -80,7 +79,7 @@ struct Window {
 impl Window {
     const FIRST: Window = Window { entries: FIRST_WINDOW_ENTRIES / MAX_WINDOW_GROWTH, bytes: 0 };
 
-    /// The end of a gap that is likely to fit into its room.
+    /// The last entries of a gap that are likely to fit on disk.
     fn next(self, WantedGap { gap, room }: WantedGap) -> Gap {
         let Some(room) = room else { return gap };
         let fitting = room / (self.bytes / self.entries).max(1);

@@ -24,19 +24,17 @@ use tokio::time::{sleep, timeout};
 
 /// The delay at the end of the journal, so that many entries are hashed at once.
 const BATCH_DELAY: Duration = Duration::from_millis(100);
-/// The interval at which a node that refuses to sign asks what the others have signed.
+/// The interval at which a node that has refused to sign checks what the others have signed.
 const DOUBT_INTERVAL: Duration = Duration::from_secs(3);
 /// The interval of retries after an error, or if other nodes cannot help yet.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 /// The interval at which the leader collects signatures if something was decided. Then a fork is noticed even if
 /// nobody asks for a proof.
 const HEAD_INTERVAL: Duration = Duration::from_secs(60);
-/// The timeout for the signature of another node.
 const SIGN_TIMEOUT: Duration = Duration::from_secs(1);
-/// The maximum number of attempts to get enough signatures.
 const MAX_ATTEMPTS: usize = 3;
 
-/// The task that keeps the tree, and the collector of signatures.
+/// The task that maintains the Merkle tree, and collects signatures for its heads.
 pub(crate) struct Heads {
     pub consensus: Consensus,
     pub pool: Arc<ConnectionPool>,
@@ -60,7 +58,7 @@ impl Heads {
     async fn follow_journal(&self) {
         let notary = &self.notary;
         let mut applied = self.applied.clone();
-        // The size of the tree at the end of the last gap that it has met.
+        // The tree size at the end of the last gap found in the journal.
         let mut gap_end = 0;
         loop {
             let reached = *applied.borrow_and_update();
@@ -84,7 +82,8 @@ impl Heads {
             };
             notary.set_error(result.as_ref().err());
             match result {
-                // The tree stays stuck while the backfill fills its gap. Otherwise the backfill would pause after each file.
+                // The tree still counts as stuck while the backfill fills its gap. Otherwise the backfill
+                // would pause after each file.
                 Ok(true) if notary.size() < gap_end => {}
                 Ok(true) => notary.record_attempt(true),
                 Ok(false) | Err(_) => notary.record_attempt(false),
@@ -124,8 +123,8 @@ impl Heads {
         }
     }
 
-    /// Lets this node sign again once most voters have signed the entries whose seals it refuses. It may lack the authority that
-    /// has issued their certificates at the time.
+    /// Resumes signing once most voters have signed the entries whose sender signatures this node rejects. It
+    /// may just lack the authority that issued those certificates.
     async fn follow_majority(&self) {
         let notary = &self.notary;
         loop {
@@ -235,8 +234,9 @@ impl Heads {
         Some(WitnessPolicy::of_nodes(&keys?))
     }
 
-    /// Finds, by bisection, the first log index at which the history of a node differs from ours. `size` is the number
-    /// of leaves in a tree that differs. If the node does not help, this is the last index of that tree.
+    /// Finds, by bisection, the first log index at which the history of a node differs from ours. `size` is
+    /// the number of leaves in a tree that differs. If the node stops answering, returns the lowest index
+    /// known to differ.
     async fn first_difference(&self, node: NodeId, size: u64) -> u64 {
         let member = self.consensus.status().members.remove(&node);
         let mut same = 0;
@@ -255,7 +255,7 @@ impl Heads {
 
     /// A head over at least this many leaves, signed by a majority of the voters. None if too few sign it.
     pub async fn signed_head(&self, size: u64) -> Option<SignedHead> {
-        // One collection serves all who wait for it.
+        // The lock lets all waiting callers share one round of signatures.
         let mut collected = self.notary.collected.lock().await;
         if let Some(head) = collected.as_ref().filter(|signed| signed.head.size >= size) {
             return Some(head.clone());

@@ -28,7 +28,7 @@ pub(crate) mod warnings;
 
 use std::sync::Arc;
 
-/// The tasks that the services ask for something.
+/// The background tasks that the services call.
 pub(crate) struct Tasks {
     pub autopilot: Arc<autopilot::Autopilot>,
     pub backfill: Arc<backfill::Backfill>,

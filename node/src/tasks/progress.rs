@@ -18,7 +18,6 @@ use tokio::time::sleep;
 
 /// The interval at which the leader is asked for a read index.
 const PROBE_INTERVAL: Duration = Duration::from_secs(3);
-/// The interval of retries after a failed request.
 const RETRY_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The health check of this node.
@@ -144,7 +143,7 @@ impl Health {
         status.voters.iter().copied().filter(|voter| !status.is_caught_up(*voter)).collect()
     }
 
-    /// The number of voters that may still fail, by the verdicts that they have reported lately.
+    /// The number of voters that may still fail, based on the fitness that they have recently reported.
     pub fn margin(&self, status: &RaftStatus) -> Margin {
         let lagging = self.lagging_voters(status);
         let verdict_of = |node: &NodeId| {

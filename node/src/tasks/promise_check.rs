@@ -1,10 +1,11 @@
 //! Stops a node that has lost a vote or an acknowledged entry (amnesia). See [`crate::raft::promises`].
 //!
-//! A node that starts asks every member for the last promise that it made to them. Until they
-//! have responded or timed out, the node does not vote, campaign or follow a leader.
-//! It asks again when a message names a promise that it does not know, which is a *suspicion*.
+//! A starting node asks every member for the last promise that it has made to that member. Until they have
+//! responded or timed out, the node does not vote, campaign or follow a leader. It asks again when a message
+//! names a promise that it does not know, which is a *suspicion*.
 //!
-//! This file also marks the data directory when the node was removed, and when a copy has caught up.
+//! This file also records in the data directory that the node was removed, or has caught up after a restore
+//! from a copy.
 
 use crate::offline::data_dir::{DataDir, replacement_hint};
 use crate::offline::held_dir::HeldDir;
@@ -39,7 +40,7 @@ pub(crate) struct PromiseCheck {
     pub consensus: Consensus,
     pub peers: Arc<Peers>,
     pub data_dir: HeldDir,
-    /// Raises a suspicion.
+    /// Triggers another check.
     pub recheck: Notify,
 }
 

@@ -1,8 +1,8 @@
-//! Keeps the ledger's record of what the cluster refuses up to date, and follows it.
+//! Keeps the ledger's record of restrictions up to date, and applies it on this node.
 //!
-//! The leader adds its revocations to it, and records its setting `seals.from` and the removed nodes. A backup thus has them, and a
-//! revocation has a place in the log, from which it counts for the signed history. Connections are refused as soon as a
-//! node has a list, with or without a quorum.
+//! The leader records its revocation lists, its setting `seals.from` and the removed nodes. A backup thus has
+//! them, and a revocation has a log index from which it counts for the signed history. Connections are
+//! refused as soon as a node has a revocation list, with or without a quorum.
 
 use super::own_transaction;
 use crate::offline::backup::first_index;
@@ -36,7 +36,7 @@ impl Restrictions {
         }
     }
 
-    /// Follows the record. The leader then replaces it if it is outdated.
+    /// Applies the record on this node. The leader then updates it if outdated.
     pub async fn record_changes(self: &Arc<Self>) {
         let task = self.clone();
         let changed = host::blocking(move || task.changes(&task.follow()?));
@@ -51,7 +51,8 @@ impl Restrictions {
         }
     }
 
-    /// Hands the record to the checks of this node, and returns it. None below its rule level. It may block.
+    /// Applies the record to this node's checks, and returns it. None if the rule level is too low. It may
+    /// block.
     pub fn follow(&self) -> Option<RestrictionsRecord> {
         let read = self.state.read_blocking(|ledger| {
             let is_recorded = ledger.rule_level() >= level::RESTRICTIONS;
@@ -70,7 +71,8 @@ impl Restrictions {
         Some(record)
     }
 
-    /// On the leader: the restrictions, unless they are recorded already. One without a certificate keeps what it cannot judge.
+    /// On the leader: the restrictions, if they differ from `record`. Without a certificate, it changes only
+    /// the removed nodes.
     fn changes(&self, record: &RestrictionsRecord) -> Option<SetRestrictions> {
         if !self.consensus.leads() {
             return None;

@@ -30,16 +30,15 @@ const STARTUP_DELAY: Duration = Duration::from_secs(60);
 const MIN_RATE: f64 = 1e6;
 /// The rate for suspect files, in bytes a second.
 const SUSPECT_RATE: f64 = 100e6;
-/// The fraction of a round that the throttle plans with. The rest is left for the reading itself.
+/// The fraction of a round that the throttle schedules. The rest is slack for the reads themselves.
 const PLANNED_FRACTION: f64 = 0.9;
-/// The interval at which suspect files are looked for.
 const SUSPECT_POLL_INTERVAL: Duration = Duration::from_millis(500);
-/// The first backoff before a failed repair is retried.
 const MIN_BACKOFF: Duration = Duration::from_millis(500);
 const MAX_BACKOFF: Duration = Duration::from_secs(3_600);
 /// The size of the hash of one leaf in the files of the tree.
 const LEAF_BYTES: u64 = 32;
-/// The bytes of a peer's journal that are fetched, in this order. The larger amount is for longer damage.
+/// The amounts of a peer's journal to fetch, tried in this order. The larger amount is for longer damaged
+/// ranges.
 const JOURNAL_FETCH_BYTES: [u32; 2] = [64 << 10, 4 << 20];
 
 /// The task that scrubs.
@@ -70,7 +69,8 @@ impl Scrub {
             let started = Instant::now();
             let task = self.clone();
             let mut targets = host::blocking(move || task.all_targets()).await.unwrap_or_default();
-            // The round begins anywhere, so that a node that is often restarted still gets to all files.
+            // The round starts at a random file, so that a node that is often restarted still reaches all
+            // files.
             let first = host::random() as usize % targets.len().max(1);
             targets.rotate_left(first);
 

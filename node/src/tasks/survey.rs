@@ -88,7 +88,7 @@ impl Surveyor {
             survey.catching_up = restore.provinces_catching_up(state);
         }
         survey.ledger_time = state.time();
-        // Below this level, nobody could end the alert.
+        // Below this level, no report could clear the alert.
         if state.rule_level() >= ledger::level::EXPORT_REPORTS {
             survey.exports = ledger::query::exports::last_exports(state);
         }

@@ -25,9 +25,9 @@ pub(crate) struct Ticker {
 }
 
 impl Ticker {
-    /// Checks for everything that can expire at an interval.
+    /// Checks at each `interval` whether anything has expired.
     pub async fn run(self, interval: Duration) {
-        // The time until the next such check.
+        // The time until the next check for expiries.
         let mut remaining = interval;
         loop {
             let delay = remaining.min(CHANGEOVER_INTERVAL);
@@ -46,7 +46,8 @@ impl Ticker {
     async fn tick_if(&self, is_due: fn(&ledger::State, Stamp) -> bool) -> bool {
         // A tick removes what has expired at the time of its entry.
         let Some(now) = self.consensus.stamp().await else { return false };
-        // A worker of an idle runtime that waits for a hung ledger can stop all timers and sockets, and so the health checks.
+        // Blocking a worker on a hung ledger could stall an idle runtime's timers and sockets, and so the
+        // health checks.
         let state = self.state.clone();
         let check = host::blocking(move || state.read_blocking(|ledger| is_due(ledger, now)));
         // If the state is gone, the node stops and reports the reason elsewhere.

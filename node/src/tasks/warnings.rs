@@ -26,13 +26,13 @@ use std::time::Duration;
 const MIN_FREE_DISK: f64 = 0.1;
 /// The clock skew above which a node warns. At twice this skew, it stops leading.
 const WARNING_CLOCK_SKEW: Duration = Duration::from_secs(5);
-/// The usual time of a sync from which a disk counts as slow. A sound one needs a few milliseconds.
+/// The median sync time from which a disk counts as slow. A healthy disk needs a few milliseconds.
 const SLOW_SYNC_TIME: Duration = Duration::from_millis(250);
 /// The largest age of the last backup: a day, and two hours for taking the next one.
 const MAX_BACKUP_AGE: Duration = Duration::from_secs(26 * 3_600);
 /// The longest time without a successful run of a backup service.
 const MAX_ARCHIVE_MINUTES: u64 = 10;
-/// A province may give up its own backups, so its warning ends after a week.
+/// A province may stop its own backups, so that warning ends after a week.
 const ABANDONED_ARCHIVE_MINUTES: u64 = 7 * 24 * 60;
 
 /// Everything about a node that can be a reason for a warning.
@@ -47,12 +47,13 @@ pub(crate) struct Warnings {
     pub scrub: Arc<Scrub>,
     pub autopilot: Arc<Autopilot>,
     pub audit_log: Option<Arc<AuditLog>>,
-    /// The nodes that have reported that the cluster has overruled their history, each with an index.
+    /// The nodes that have reported an applied entry that the leader lacks, each with that entry's index.
     pub overruled_peers: Mutex<BTreeMap<NodeId, u64>>,
 }
 
 impl Warnings {
-    /// Notes that a peer has applied an entry that the leader lacks. The trail keeps that beyond a restart.
+    /// Records that a peer has applied an entry that the leader lacks. The audit log keeps this across
+    /// restarts.
     pub fn note_overruled(&self, node: NodeId, index: u64) {
         if self.overruled_peers.lock().insert(node, index).is_some() {
             return;
@@ -94,7 +95,8 @@ impl Warnings {
         warnings
     }
 
-    /// The problems that all nodes know of. Each has them in its metrics, and only the leader in its status.
+    /// The warnings about the whole cluster. Every node has them in its metrics, but only the leader in its
+    /// status.
     pub fn of_cluster(&self) -> Vec<RaisedWarning> {
         let by_kind = [
             (Warning::Backup, self.backup_warning()),
@@ -192,7 +194,7 @@ impl Warnings {
         Some(disk.f_bavail as f64 / disk.f_blocks.max(1) as f64)
     }
 
-    /// A time in the future comes from a wrong clock, and is as bad as an old one.
+    /// A future time comes from a wrong clock, and counts as old, too.
     fn age_of(&self, time: Stamp) -> Duration {
         Duration::from_millis(self.consensus.time().0.abs_diff(time.0))
     }
@@ -202,7 +204,7 @@ impl Warnings {
     }
 
     fn archive_warning(&self) -> Option<String> {
-        // A restored cluster has had a service, which may never find it.
+        // The old cluster's backup service may never find a restored cluster.
         let cluster = self.pool.cluster().map(wire::cluster_to_proto).unwrap_or_default();
         let awaits_service = Restore::of(&cluster).is_some() && self.confirmed.backup.at().is_none();
         let restored = self.founded().filter(|_| awaits_service);
@@ -210,7 +212,7 @@ impl Warnings {
         (minutes >= MAX_ARCHIVE_MINUTES).then(|| format!("the national backup service has had no successful run for {minutes} minutes: journalctl -u gongji-backup"))
     }
 
-    /// It stands until a later run of the service reports nothing.
+    /// The warning lasts until a later backup run reports no overdue test.
     fn test_warning(&self) -> Option<String> {
         (Some(self.confirmed.overdue_test.at()?) >= self.confirmed.archive.at()).then(|| {
             "the last full backup has not passed a test restore: journalctl -u gongji-backup-test".to_owned()

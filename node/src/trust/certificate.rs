@@ -92,7 +92,8 @@ impl Certificate {
             .collect()
     }
 
-    /// Nodes ignore the end of a trusted authority's own certificate, but other programs do not.
+    /// Warns if a trusted authority's certificate expires soon. Nodes ignore that expiry, but other programs
+    /// do not.
     fn authority_warning(&self) -> Option<String> {
         let keys = self.keyring.keys();
         let own_end =

@@ -56,7 +56,7 @@ fn may_call(name: &Name, path: &str, node: NodeId) -> bool {
     Access::of(path).callers.iter().any(|role| *role == Role::Anyone || is_right_node && role.includes(name))
 }
 
-/// True if a name may read what concerns a caller. `area` returns an institution's office and pool.
+/// True if a name may read a caller's data. `area` returns an institution's local office and pooling area.
 fn stands_for(name: &Name, caller: &Caller, area: impl Fn() -> Option<[ledger::Area; 2]>) -> bool {
     let province = match caller {
         Caller::Province(province) => Some(*province),
@@ -82,8 +82,8 @@ fn stands_for(name: &Name, caller: &Caller, area: impl Fn() -> Option<[ledger::A
     }
 }
 
-/// True if a province's platform sends the bill of one of its insurers, or reports that it has sent its bills again. It acts for
-/// no agency in anything else.
+/// True for the two transactions that a province's platform may send as an agency: the bill of one of its
+/// insurers, and the report that it has resent its bills.
 fn is_for_platform(name: &Name, transaction: &Transaction) -> bool {
     let Name::Job(Job::Gateway(own)) = name else { return false };
     match (transaction.caller, &transaction.call) {
@@ -95,7 +95,7 @@ fn is_for_platform(name: &Name, transaction: &Transaction) -> bool {
     }
 }
 
-/// True if a job includes a transaction of a caller for whom it stands.
+/// True if a job may send this transaction. `needs_system` bars staff.
 fn is_part_of(job: &Job, transaction: &Transaction, needs_system: bool) -> bool {
     match job {
         // Only the jobs of bridges and loaders depend on the call, so no payment is converted here.
@@ -135,7 +135,7 @@ impl Identity {
         }))
     }
 
-    /// True for institutions, which speak only for themselves.
+    /// True if all names are those of institutions, which act only for themselves.
     pub(crate) fn is_institution(&self) -> bool {
         self.names().is_some_and(|names| names.iter().all(|name| matches!(name, Name::Institution(_))))
     }
@@ -145,7 +145,7 @@ impl Identity {
         self.names().unwrap_or_default().iter().any(|name| matches!(name, Name::Job(Job::Staff { .. })))
     }
 
-    /// True for a loader, unless another of its names reads everything that its office does.
+    /// True for a loader, unless another of its names may read all data of the loader's office.
     pub(crate) fn is_loader(&self) -> bool {
         let names = self.names().unwrap_or_default();
         let offices = || names.iter().filter(|name| !Role::Loader.includes(name)).filter_map(Name::office);
@@ -209,7 +209,7 @@ impl Identity {
         let names = vec![Name::Job(job)];
         Ok(Identity::Named(Arc::new(match self {
             Identity::Named(desk) => Holder { names, ..Holder::clone(&desk) },
-            // Without certificates, nothing ends.
+            // Without certificates, the identity never expires.
             _ => Holder { names, serial: String::new(), until: clock::time_of_day() + CENTURY },
         })))
     }
@@ -234,14 +234,14 @@ impl Identity {
         Ok(())
     }
 
-    /// The identity within a call. Only the names count that may call the method. Otherwise, one name could open
-    /// the method, and another one the records.
+    /// Restricts the identity to the names that may call this method. Otherwise, one name could give access
+    /// to the method, and another to the records.
     pub(crate) fn within_method(self, path: &str, node: NodeId) -> Identity {
         self.narrowed(|name| may_call(name, path, node))
     }
 
-    /// Keeps only the names that count, if there are any. A certificate without a job keeps all its names, as in
-    /// the versions that had no jobs.
+    /// Keeps only the names that satisfy `counts`, if there are any. A certificate without a job keeps all
+    /// its names, for compatibility with versions that had no jobs.
     fn narrowed(self, counts: impl Fn(&Name) -> bool) -> Identity {
         match &self {
             Identity::Named(holder) if holder.names.len() > 1 && self.has_job() && self.has_name(&counts) => {
@@ -326,7 +326,7 @@ impl Identity {
         self.names().unwrap_or_default().iter().any(is_same)
     }
 
-    /// The identity of a message. If it names people, only the names count that may do so.
+    /// Keeps only the names that may state the clerk or approver in the metadata.
     pub(crate) fn within_message(self, metadata: &MetadataMap) -> Identity {
         if metadata.contains_key(proto::STAFF) {
             self.narrowed(is_agency_itself)
@@ -342,13 +342,14 @@ impl Identity {
         self.has_name(|name| *name == Auditor || name.office() == Some(Office::National))
     }
 
-    /// True if this identity stands for a caller, and so may read what concerns it. That does not allow it to
-    /// send: see `may_send`. `area` returns an institution's office and pool.
+    /// True if this identity represents a caller, and so may read its data. That does not allow it to send:
+    /// see `may_send`. `area` returns an institution's local office and pooling area.
     pub(crate) fn speaks_for(&self, caller: &Caller, area: impl Fn() -> Option<[ledger::Area; 2]>) -> bool {
         self.has_name(|name| stands_for(name, caller, &area))
     }
 
-    /// True if one of the names may send a transaction. `area` returns its institution's office and pool.
+    /// True if one of the names may send a transaction. `needs_system` bars staff. `area` returns the
+    /// institution's office and pooling area.
     pub(crate) fn may_send(
         &self,
         transaction: &Transaction,

@@ -27,8 +27,8 @@ use x509_parser::prelude::{FromDer, X509CertificationRequest};
 
 /// A day, for the validity of certificates.
 pub const DAY: Duration = Duration::from_secs(86_400);
-/// The validity of certificates for tests, demos and benchmarks. It is very long, because those
-/// simulate other times.
+/// The validity period of certificates for tests, demos and benchmarks. It is very long, because they may run
+/// with a simulated clock.
 fn unlimited_validity() -> Range<SystemTime> {
     // From 2000 to 2100.
     from_unix_seconds(946_684_800)..from_unix_seconds(4_102_444_800)
@@ -55,7 +55,8 @@ fn failed_at<E: Display>(step: impl Display) -> impl FnOnce(E) -> IssueError {
     move |cause| IssueError { step: step.to_string(), cause: cause.to_string() }
 }
 
-/// A validity that began an hour ago, for clocks that are a little behind.
+/// A validity period that ends `time` from now. It starts an hour ago, to allow for clocks that are slightly
+/// behind.
 pub fn from_now(time: Duration) -> Range<SystemTime> {
     let now = clock::time_of_day();
     now - Duration::from_secs(3_600)..now + time
@@ -173,8 +174,8 @@ impl Authority {
         written.map_err(failed_at(format!("write {}", path.display())))
     }
 
-    /// The serial number of a revoked certificate with this key, if there is one. Certificates of the first
-    /// release are not found, because it did not note their keys.
+    /// The serial number of a revoked certificate with this key, if there is one. Certificates issued by
+    /// gongji's first release are not found, because that release did not record keys.
     fn revoked_serial(&self, fingerprint: &str) -> Result<Option<String>, IssueError> {
         let path = self.folder.join("keys");
         if !path.exists() {
@@ -314,15 +315,15 @@ pub fn read_request_key(path: &Path) -> Result<SubjectPublicKeyInfo, IssueError>
         .map_err(failed_at(&step))
 }
 
-/// The folder in which [`for_this_machine`] puts the certificates of the demo's parties.
+/// The folder in which [`for_this_machine`] puts the certificates for the roles in the demo.
 pub const STORY_FOLDER: &str = "story";
 const STORY_NAMES: [&str; 5] =
     ["staff/320500/clerk", "staff/410100/clerk", "gateway/41", "platform", "auditor"];
 
-/// Creates all certificates for a cluster on this machine, unless they exist: one for each node, in a folder
-/// with its id, one for clients that may do everything, and one for each job in the demo's story. The key of the
-/// authority is deleted at the end.
-/// `hosts` are more addresses of the nodes. Fails if the folder cannot be written.
+/// Creates all certificates for a local cluster, unless they exist: one for each node, in a folder named
+/// after its id, a client certificate with all rights, and one for each role in the demo. The authority's key
+/// is deleted at the end. `hosts` are additional addresses of the nodes. Fails if the folder cannot be
+/// written.
 pub fn for_this_machine(folder: &Path, nodes: &[u64], hosts: &[String]) -> Result<(), IssueError> {
     if folder.join("ca.crt").exists() {
         return Ok(());

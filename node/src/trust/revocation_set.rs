@@ -1,13 +1,16 @@
 //! A set of revoked certificates that only grows.
 //!
-//! Each revocation is held in a list that its authority has signed, so that no node can invent one. A list is added if it
-//! revokes something new, and dropped once other lists revoke all that it does. Its date and number do not matter.
+//! Revocations are stored as the lists that their authority has signed, so that no node can forge one. A list
+//! is added if it revokes something new, and dropped once other lists contain all its revocations. Its date
+//! and number do not matter.
 //!
-//! A hold (`certificateHold`) is no revocation: it lasts until a later list of the same issuer lacks it. So the newest list of an
-//! issuer is also added if it has holds or ends some, and it is never dropped.
+//! A suspension (`certificateHold`, here a *hold*) is not a revocation: it lasts until a later list of the
+//! same issuer omits it. So an issuer's newest list is also added if it contains or lifts holds, and it is
+//! never dropped.
 //!
-//! The key of an intermediate authority arrives only with a client's certificate, so its lists cannot be verified here.
-//! Two of them are kept for each revocation, in case one is damaged. They cannot take the room of verified lists.
+//! The key of an intermediate authority arrives only with a client's certificate, so its lists cannot be
+//! verified here. Two such lists are kept for each revocation, in case one is damaged. They have lower
+//! limits, so that they cannot crowd out verified lists.
 
 use client::trust::{Authorities, ListSignature};
 use std::collections::{BTreeSet, HashMap};
@@ -28,11 +31,12 @@ pub(super) enum Signature {
     Verified,
     /// No trusted authority has the name of its issuer.
     UnknownIssuer,
-    /// A trusted authority has that name, and has not signed it.
+    /// A trusted authority has the issuer's name, but did not sign the list.
     Wrong,
 }
 
-/// A hash of the issuer, the serial number and the time of a revocation. The time decides which seals stay valid.
+/// A hash of the issuer, the serial number and the time of a revocation. The time decides which sender
+/// signatures stay valid.
 type Revocation = [u8; 32];
 
 #[derive(Debug)]
@@ -50,7 +54,7 @@ pub(super) struct List {
 }
 
 impl List {
-    /// Reads a list in DER. None unless the check of certificates can use it.
+    /// Parses a DER-encoded list. None if certificate verification cannot use it.
     pub fn read(der: &[u8], authorities: &Authorities) -> Option<List> {
         let trusted = authorities.certificates();
         let (signature, signer) = match ListSignature::of(der, trusted).ok()? {
@@ -87,7 +91,7 @@ impl List {
         })
     }
 
-    /// The number of lists of its kind that are kept for one revocation.
+    /// How many lists to keep for each revocation: one if this list is verified, otherwise two.
     fn wanted_copies(&self) -> usize {
         if self.signature == Signature::Verified { 1 } else { 2 }
     }
@@ -102,7 +106,8 @@ pub(super) struct RevocationSet {
 }
 
 impl RevocationSet {
-    /// The set of these concatenated lists. None of them is dropped, because another node may trust more authorities.
+    /// Parses concatenated lists into a set. Redundant lists are kept, because another node may trust more
+    /// authorities.
     pub fn of(lists: &[u8], authorities: &Authorities) -> RevocationSet {
         let mut set = RevocationSet::default();
         split_lists(lists).filter_map(|der| List::read(der, authorities)).for_each(|list| set.push(list));
@@ -128,7 +133,7 @@ impl RevocationSet {
         true
     }
 
-    /// True if the set has all that a list would change.
+    /// True if the set already has this list, or all its revocations and its changes to holds.
     pub fn contains(&self, list: &List) -> bool {
         self.lists().any(|der| der == list.der) || (self.has_copies(list, 1) && !self.changes_holds(list))
     }
@@ -155,14 +160,15 @@ impl RevocationSet {
         self.lists.iter().filter(|other| other.scope == list.scope && other.der != list.der)
     }
 
-    /// True if other lists decide the holds in the place of this one.
+    /// True if enough newer lists of the same scope replace this list's holds. A list without holds is also
+    /// superseded by equally new lists.
     fn is_superseded(&self, list: &List) -> bool {
         let supersedes =
             |other: &&List| other.issued > list.issued || (other.issued == list.issued && !list.has_holds);
         self.siblings(list).filter(supersedes).count() >= list.wanted_copies()
     }
 
-    /// True if a list has holds that count, or may lift some.
+    /// True if the list is not superseded, and contains holds or may lift those of an older list.
     fn changes_holds(&self, list: &List) -> bool {
         let is_lifted =
             |other: &List| other.has_holds && other.issued < list.issued && !self.is_superseded(other);
@@ -184,7 +190,7 @@ impl RevocationSet {
     }
 }
 
-/// The single lists among concatenated ones.
+/// Splits concatenated DER-encoded lists.
 pub(super) fn split_lists(mut lists: &[u8]) -> impl Iterator<Item = &[u8]> {
     let next = move || {
         let (rest, _) = CertificateRevocationList::from_der(lists).ok()?;

@@ -1,7 +1,8 @@
-//! The revocations that a node knows: those from its own folder, from other nodes, and from the ledger.
+//! The certificate revocations that a node knows from its own folder, from other nodes, and from the ledger.
 //!
-//! Each source only adds to them, but a later list of an authority lifts its holds. The node keeps them in its data directory, so they count from its next start on.
-//! The other nodes compare digests with it every two seconds, and learn then that it has other lists.
+//! Each source can only add revocations, but an authority's later list can lift its suspensions. The node
+//! stores the lists in its data directory, so that they apply immediately after a restart. Nodes compare
+//! digests every two seconds, and notice then if their lists differ.
 
 use super::revocation_set::{List, RevocationSet, Signature, split_lists};
 use bytes::Bytes;
@@ -22,7 +23,7 @@ pub(crate) const RECEIVED_LISTS: &str = "revoked";
 
 #[derive(Debug)]
 pub(crate) struct Revocations {
-    /// It reads `folder`, too.
+    /// The keyring also reads the lists in `folder`.
     keyring: Keyring,
     folder: PathBuf,
     known: Mutex<Known>,
@@ -95,8 +96,9 @@ impl Revocations {
         self.requested.lock().remove(&node);
     }
 
-    /// Adds the lists in this node's files, and these concatenated ones. Returns true if any of the latter was new. Fails if
-    /// the data directory cannot be written, but they count nevertheless. It blocks.
+    /// Adds the lists from this node's files, and the concatenated `lists`. Returns true if `lists` added
+    /// anything. Fails if the data directory cannot be written, but the lists take effect anyway. This call
+    /// blocks.
     pub(crate) fn add(&self, lists: &[u8]) -> Result<bool, Fault> {
         let _guard = self.write_lock.lock();
         let keys = self.keyring.keys();
@@ -122,7 +124,8 @@ impl Revocations {
         Ok(has_grown)
     }
 
-    /// Adds the lists that the ledger has recorded, and returns those that belong there. It blocks if anything has changed.
+    /// Adds the lists recorded in the ledger, and returns them merged with this node's lists, for the ledger
+    /// to record. Blocks if anything has changed since the last call.
     pub(crate) fn follow(&self, recorded: &[u8]) -> Vec<u8> {
         let mut compared = self.compared.lock();
         let keys = self.keyring.keys();
@@ -161,14 +164,14 @@ fn wrong_signature(list: &List) -> String {
     )
 }
 
-/// Lets a folder have these lists, and no others.
+/// Writes these lists to the folder, and removes all others.
 fn store<'a>(lists: impl Iterator<Item = &'a [u8]>, folder: &Path) -> Result<(), Fault> {
     let mut others = if folder.exists() { files::list(folder)? } else { Vec::new() };
     for list in lists {
         let path = write_list(list, folder)?;
         others.retain(|(_, other)| *other != path);
     }
-    // A file that cannot be read now may have revocations that no other one has.
+    // Keep unreadable files: they may hold revocations that no other file has.
     others
         .iter()
         .filter(|(_, path)| std::fs::read(path).is_ok())
@@ -184,14 +187,15 @@ fn write_list(list: &[u8], folder: &Path) -> Result<PathBuf, Fault> {
     Ok(path)
 }
 
-/// Gives the data directory of a recovered cluster the lists that an old node has known.
+/// Copies an old node's revocation lists into the data directory of a recovered cluster.
 pub(crate) fn inherit_lists(old_dir: &Path, data_dir: &Path) -> Result<(), Fault> {
     let folder = old_dir.join(RECEIVED_LISTS);
     let found = if folder.exists() { files::list(&folder)? } else { Vec::new() };
     found.iter().try_for_each(|(_, path)| restore_lists(&files::read(path)?.unwrap_or_default(), data_dir))
 }
 
-/// Gives the data directory of a restored cluster the lists in its ledger, so that they count from its first connection on.
+/// Writes the lists from a restored ledger into the data directory, so that they apply from the cluster's
+/// first connection on.
 pub(crate) fn restore_lists(lists: &[u8], data_dir: &Path) -> Result<(), Fault> {
     split_lists(lists).try_for_each(|list| write_list(list, &data_dir.join(RECEIVED_LISTS)).map(drop))
 }

@@ -1,12 +1,12 @@
-//! Seals: the signatures of senders over their messages.
+//! Sender signatures: the signatures of clients over their messages.
 //!
-//! A node that was stolen can neither invent a transaction nor change one, because it has no sender's key.
-//! Each seal is checked three times:
+//! A compromised node can neither forge nor change a transaction, because it has no sender's key. Each
+//! signature is checked three times:
 //!
 //! 1. by the node that gets the message from the client,
 //! 2. by the leader, if another node has forwarded the message,
 //! 3. by every node, from the log, before it signs the history of the ledger. If a transaction has no valid
-//!    seal there, the leader has invented it.
+//!    signature there, the leader has forged it.
 //!
 //! [`client::proof::check_seal`] describes the signed text.
 
@@ -25,11 +25,12 @@ use wire::BadField;
 
 /// The maximum size of a signature with its certificates.
 const MAX_SIGNATURE_BYTES: usize = 16 << 10;
-/// The time after a revocation's entry in which the log may still get messages that were accepted before it.
+/// The grace period after a revocation is logged. Messages that were accepted before the revocation may still
+/// reach the log during it.
 const IN_FLIGHT_MS: u64 = 60_000;
 
-/// The hashes of all transactions in a sealed message, in its order. None if the seal covers transactions
-/// that are not there.
+/// The hashes of all transactions of a signed message, in message order. None if the signature covers
+/// transactions that `entry` lacks.
 fn message_hashes(seal: &SenderSignature, entry: &[Transaction]) -> Option<Vec<TreeHash>> {
     let mut own = seal.covered(entry)?.iter();
     let mut malformed = seal.malformed.iter().peekable();
@@ -41,7 +42,8 @@ fn message_hashes(seal: &SenderSignature, entry: &[Transaction]) -> Option<Vec<T
     hashes.collect()
 }
 
-/// A seal with all hashes, for clients. None if `is_visible` is false for all of its transactions.
+/// Converts a signature, with all its hashes, for clients. None if `is_visible` is false for all of its
+/// transactions.
 pub(crate) fn signature_to_proto(
     seal: &SenderSignature,
     entry: &[Transaction],
@@ -56,15 +58,15 @@ pub(crate) fn signature_to_proto(
     })
 }
 
-/// The verified seal of a client's message.
+/// The verified sender signature of a client's message.
 pub(crate) struct MessageSignature {
     hashes: Vec<TreeHash>,
     seal: Vec<u8>,
 }
 
 impl MessageSignature {
-    /// Adds the seal to the transactions that the message has brought. `malformed` has the positions of all
-    /// others.
+    /// Attaches the signature to the message's well-formed transactions. `malformed` holds the positions of
+    /// the other transactions in the message.
     pub(crate) fn attach_to(self, transactions: Vec<Transaction>, malformed: &[usize]) -> SignedTransactions {
         let malformed = malformed.iter().map(|position| (*position as u32, self.hashes[*position])).collect();
         let count = transactions.len() as u32;
@@ -74,7 +76,7 @@ impl MessageSignature {
 }
 
 /// Checks that a transaction was sent in the canonical form, in which the log keeps it. Otherwise, nobody
-/// could check its seal later.
+/// could verify its signature later.
 pub(crate) fn check_canonical_form(
     message: &pb::Transaction,
     transaction: &Transaction,
@@ -86,17 +88,17 @@ pub(crate) fn check_canonical_form(
     Err(BadField::new("call", message))
 }
 
-/// Checks seals with the authorities that this node trusts.
+/// Verifies sender signatures against the authorities that this node trusts.
 #[derive(Debug)]
 pub(crate) struct SignatureCheck {
     keyring: Keyring,
     /// The name of the ledger in all certificates.
     ledger: String,
-    /// The log index from which on every transaction needs a seal.
+    /// The log index from which on every transaction must be signed.
     required_from: Option<u64>,
-    /// The same, as the cluster had it from which this one was restored.
+    /// The value of `required_from` in the cluster from which this one was restored.
     inherited_from: Mutex<Option<u64>>,
-    /// The restrictions in the ledger. None below their rule level.
+    /// The restrictions recorded in the ledger. None if the rule level is too low for them.
     recorded: Mutex<Option<RestrictionsRecord>>,
 }
 
@@ -112,13 +114,14 @@ impl SignatureCheck {
         }
     }
 
-    /// Takes the restrictions from the ledger of a cluster whose log begins at an index.
+    /// Updates the restrictions from the ledger. `first_index` is where this cluster's log begins: a signing
+    /// requirement set before it is inherited.
     pub(crate) fn follow(&self, record: &RestrictionsRecord, first_index: u64) {
         *self.inherited_from.lock() = record.seals_from.filter(|_| record.seals_set_in < first_index);
         *self.recorded.lock() = Some(record.clone());
     }
 
-    /// The log index from which this node takes no message without a seal.
+    /// The log index from which this node refuses unsigned messages.
     pub(crate) fn demanded_from(&self) -> Option<u64> {
         self.required_from.or(*self.inherited_from.lock())
     }
@@ -133,7 +136,7 @@ impl SignatureCheck {
         check_seal(seal, hashes, authorities, &self.ledger, time).map_err(|error| error.to_string())
     }
 
-    /// Checks the seal of a client's message. Fails with the reason why the seal is refused.
+    /// Verifies the signature of a client's message. Fails with the reason why it is refused.
     pub(crate) fn check_message(
         &self,
         transactions: &[pb::Transaction],
@@ -150,7 +153,8 @@ impl SignatureCheck {
         let signer = self
             .signer(&seal, &hashes, self.keyring.keys().authorities(), time)
             .map_err(|error| bad(format!("is refused: {error}")))?;
-        // A transaction without a caller or a call is refused by itself.
+        // A transaction without a caller or a call is refused individually, so it does not fail the whole
+        // message.
         let is_foreign = |transaction: &pb::Transaction| {
             client::Caller::from_proto(transaction.caller.clone()).is_some_and(|caller| {
                 match &transaction.call {
@@ -165,8 +169,8 @@ impl SignatureCheck {
         Ok(MessageSignature { hashes, seal: bytes })
     }
 
-    /// Checks a log entry with its answers, if its transactions need seals. Fails with the transaction that
-    /// has no valid seal.
+    /// Verifies the signatures of an applied log entry, if they are required at this index. The error names
+    /// the transaction without a valid signature.
     pub(crate) fn check_decided(
         &self,
         index: u64,
@@ -176,7 +180,7 @@ impl SignatureCheck {
         if self.required_from.is_none_or(|from| index < from) {
             return Ok(());
         }
-        // The nodes themselves begin the ledger. Nobody can do that a second time.
+        // The genesis transaction comes from the nodes and is unsigned. It can succeed only once.
         let is_genesis =
             entry.transactions.first().is_some_and(|first| matches!(first.call, Call::Genesis(_)));
         let is_done = answers.first().is_some_and(|first| matches!(first.outcome, Outcome::Done(_)));
@@ -185,7 +189,8 @@ impl SignatureCheck {
         }
         let keys = self.keyring.keys();
         self.check_entry(*stamp, entry, keys.authorities()).or_else(|problem| {
-            // This node may have had a list before the leader. Only those count that the log had by then.
+            // This node may have known a revocation before the leader did. Retry with only the lists that the
+            // ledger had recorded by then.
             let record = self.recorded.lock().clone().ok_or(problem)?;
             let counts = stamp.0 > record.lists_set_at.0.saturating_add(IN_FLIGHT_MS);
             let lists = split_lists(&record.revocation_lists).filter(|_| counts);
@@ -198,8 +203,8 @@ impl SignatureCheck {
         self.check_entry(time, entry, self.keyring.keys().authorities())
     }
 
-    /// Checks that every transaction of a log entry was signed by its sender. Only nodes themselves propose
-    /// transactions without a seal. Fails with the transaction that has no valid seal.
+    /// Checks that every transaction of a log entry was signed by its sender. Only the nodes' own
+    /// transactions may be unsigned. The error names the transaction without a valid signature.
     fn check_entry(
         &self,
         time: Stamp,
@@ -221,7 +226,8 @@ impl SignatureCheck {
             let has_job = signer.names.iter().any(|name| matches!(name, Name::Job(_)));
             let mut last = None;
             for (position, Transaction { caller, call, .. }) in (seal.first as usize..).zip(covered) {
-                // Most messages have one caller only, and only a job depends on the call.
+                // Check once for consecutive transactions of one caller, unless the signer has a job name,
+                // whose rights depend on the call.
                 if last.replace(caller) != Some(caller) || has_job {
                     let caller = client::Caller::from_proto(Some(wire::caller_to_proto(*caller)));
                     let call = wire::call_to_proto(call);

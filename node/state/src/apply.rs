@@ -45,13 +45,13 @@ impl State {
         Ok(answers)
     }
 
-    /// Applies the next entries as [`ledger::State::replay_as`] says.
+    /// Computes the next digests as the program of `version` did. See [`ledger::State::replay_as`].
     pub fn replay_as(&self, version: &str) {
         self.inner.memory.write().ledger.replay_as(version);
     }
 
-    /// Changes the ledger without a transaction, to make a large one quickly for a measurement. Afterwards, an entry
-    /// must be applied, and the indexes must be built again.
+    /// Changes the ledger without a transaction, so that a benchmark can build a large ledger quickly.
+    /// Afterwards, an entry must be applied, and the indexes must be rebuilt.
     pub fn modify_unlogged<T>(&self, change: impl FnOnce(&mut ledger::State) -> T) -> T {
         change(&mut self.inner.memory.write().ledger)
     }

@@ -1,10 +1,12 @@
-//! Backup files: a whole state, the parts that have changed since one, or the log entries after one.
+//! Backup files: full backups, differential backups (`changes`), and archives of the log entries after a
+//! backup.
 //!
 //! All are containers (`files/container.rs`). Their heads are JSON, so that every later version can read
-//! them. Restoring an archive decides its log entries again. Only the same version of the program
-//! is sure to decide them in the same way, so the head names it.
+//! them. Restoring an archive applies its log entries again. Only the same program version is sure to produce
+//! the same results, so the head names the version.
 //!
-//! Backup programs store the files of later nodes. So the magics, the containers and the fields of the heads must stay.
+//! An older backup program must be able to store the files of newer nodes. So the magic numbers, the
+//! container format and the fields of the heads must not change.
 //!
 //! ```text
 //! backup   "GJBACK02" | head | the parts of a snapshot                    state at one index
@@ -57,7 +59,7 @@ pub struct BackupHead {
     pub written: u64,
     /// The version of the program that wrote it.
     pub program: String,
-    /// The backup that has the other parts, if the file has only those that have changed.
+    /// For a differential backup, the full backup that has the unchanged parts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub base: Option<Base>,
     /// The version of the program whose panic has stopped an earlier cluster of this ledger.
@@ -65,17 +67,17 @@ pub struct BackupHead {
     pub panicked_version: Option<String>,
 }
 
-/// The backup that a file of changes continues.
+/// The full backup on which a differential backup is based.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Base {
     /// Its last log index.
     pub index: u64,
-    /// The sum of the digests of all parts with the changes, in hexadecimal.
+    /// The sum of the digests of all parts once the changes are applied, in hexadecimal.
     pub parts: String,
 }
 
 impl BackupHead {
-    /// True if this is the backup that a file of changes continues.
+    /// True if this is the full backup on which the differential backup `changes` is based.
     pub fn is_base_of(&self, changes: &BackupHead) -> bool {
         let index = changes.base.as_ref().map(|base| base.index);
         self.base.is_none() && self.cluster == changes.cluster && Some(self.index) == index
@@ -107,7 +109,7 @@ pub struct ArchiveHead {
     pub until: u64,
     /// The state's digest at the last index, in hexadecimal. Empty if the node did not know it any more.
     pub digest: String,
-    /// The version of the program that decided the entries.
+    /// The version of the program that applied the entries.
     pub program: String,
 }
 
@@ -207,7 +209,7 @@ impl BackupStream {
         Ok(bytes)
     }
 
-    /// Opens the blocks of a file, to send them after another header.
+    /// Opens a snapshot file, to send its blocks with `header` in place of its own header.
     fn with_header(path: &Path, header: Vec<u8>) -> Result<BackupStream, Fault> {
         let blocks_start = open(path, snapshot::MAGIC)?.offset;
         let mut hasher = blake3::Hasher::new();
@@ -264,7 +266,7 @@ impl BackupStream {
     }
 }
 
-/// The index of an earlier backup, if the snapshot knows the changes since.
+/// Returns `since` if the snapshot can tell which parts have changed after that index.
 fn base_index(snapshot: &Snapshot, since: Option<u64>) -> Option<u64> {
     since.filter(|index| *index <= snapshot.applied.index() && snapshot.has_pages())
 }
@@ -318,7 +320,7 @@ struct OpenedBackup {
     source: PartSource,
 }
 
-/// Opens the parts of a backup. A file of changes needs its base in the same folder.
+/// Opens the parts of a backup. A differential backup needs its base in the same folder.
 fn open_parts(path: &Path) -> Result<OpenedBackup, Fault> {
     let reader = open_backup(path)?;
     let head: BackupHead = read_head(&reader)?;
@@ -334,7 +336,7 @@ fn open_parts(path: &Path) -> Result<OpenedBackup, Fault> {
     Ok(OpenedBackup { head, digest, source })
 }
 
-/// Finds the backup that a file of changes continues, in the folder of that file.
+/// Finds the base of a differential backup in the same folder.
 fn find_base(changes: &Path, head: &BackupHead) -> Result<PathBuf, Fault> {
     let folder = changes.parent().filter(|folder| folder.is_dir()).unwrap_or(Path::new("."));
     for (name, path) in files::list(folder)? {
@@ -345,7 +347,7 @@ fn find_base(changes: &Path, head: &BackupHead) -> Result<PathBuf, Fault> {
     Err(missing_base_fault(changes, head))
 }
 
-/// The fault for changes whose backup is not there.
+/// The fault for a differential backup whose base is missing.
 pub fn missing_base_fault(path: &Path, head: &BackupHead) -> Fault {
     let index = head.base.as_ref().map_or(0, |base| base.index);
     let what =
@@ -434,7 +436,7 @@ pub(crate) fn create_state(dir: &Path, applied: Applied, source: PartSource) -> 
     make_current(dir, generation.store.number)
 }
 
-/// The next step if a file is damaged.
+/// The hint for the operator if a backup file is damaged.
 fn other_backup_hint(path: &Path) -> String {
     format!("ls -l {}; use another backup", path.parent().unwrap_or(Path::new(".")).display())
 }

@@ -14,8 +14,8 @@ use std::sync::{Arc, OnceLock, Weak};
 
 /// The size of an encoded payment without an invoice, roughly.
 const TRANSACTION_BYTES: usize = 120;
-/// The byte before the encoding of a batch that has senders. No version of the codec has this number. As a later field, the
-/// senders would give all transactions the slower, extended encoding.
+/// The prefix byte of an encoded batch that has senders. It differs from every version byte of the codec.
+/// Adding the senders as a new field instead would force all transactions into the slower, extended encoding.
 const WITH_SENDERS: u8 = 0x80;
 
 /// The transactions of one log entry. They are encoded once, and decoded at most once per node.
@@ -30,7 +30,8 @@ struct BatchInner {
 }
 
 impl Batch {
-    /// Identifies these bytes as the log entry with an index, so that a reader can later ask whether the log still has it.
+    /// A token of the log index and this batch's checksum, with which a reader can later ask whether the log
+    /// still has this entry.
     pub fn mark(&self, index: u64) -> String {
         format!("{index}-{:08x}", crc32fast::hash(self.bytes()))
     }
@@ -91,7 +92,7 @@ impl Batch {
         self.signed().map(|(stamp, signed)| (*stamp, &signed.transactions[..]))
     }
 
-    /// The timestamp, and the transactions with their senders and seals.
+    /// The timestamp, and the transactions with their senders and sender signatures.
     pub fn signed(&self) -> Result<&(Stamp, SignedTransactions), codec::DecodeError> {
         if let Some(content) = self.0.decoded.get() {
             return Ok(content);

@@ -35,7 +35,8 @@ impl State {
         self.inner.checkpoint(&mut self.inner.writing.lock(), None).map(drop)
     }
 
-    /// True if two checkpoints are due, because the last one takes too long.
+    /// True if more than two checkpoints' worth of transactions are pending, because the running checkpoint
+    /// takes too long.
     pub fn is_checkpoint_late(&self) -> bool {
         let pending = self.inner.pending_transactions.load(Ordering::Relaxed);
         pending > self.inner.settings.checkpoint_transactions.saturating_mul(2)
@@ -74,8 +75,8 @@ pub(crate) fn checkpoint_on_request(state: Weak<Inner>) -> bool {
 }
 
 impl Inner {
-    /// True after enough transactions. Fewer are enough under memory pressure, because dirty records can only be evicted
-    /// after a checkpoint.
+    /// True once enough transactions are pending. The threshold is lower under memory pressure, because dirty
+    /// records can only be evicted after a checkpoint.
     fn is_checkpoint_due(&self) -> bool {
         let mut threshold = self.settings.checkpoint_transactions;
         if *self.memory_pressure.lock() >= MemoryPressure::High {
@@ -84,7 +85,8 @@ impl Inner {
         self.pending_transactions.load(Ordering::Relaxed) >= threshold.max(1)
     }
 
-    /// True if a running checkpoint must hurry: memory is short, or the next one is half due.
+    /// True if a running checkpoint must hurry: memory is short, or half the transactions for the next
+    /// checkpoint are already pending.
     pub(crate) fn is_checkpoint_urgent(&self) -> bool {
         *self.memory_pressure.lock() == MemoryPressure::Critical
             || self.pending_transactions.load(Ordering::Relaxed) >= self.settings.checkpoint_transactions / 2

@@ -31,7 +31,7 @@ pub fn replace(path: &Path, bytes: &[u8]) -> Result<(), Fault> {
     replace_with(path, |_| Ok(bytes))
 }
 
-/// Like [`replace`], for a text that depends on the new file.
+/// Like [`replace`], but `text` computes the content from the newly created file.
 pub fn replace_with<T: AsRef<[u8]>>(
     path: &Path,
     text: impl FnOnce(&File) -> io::Result<T>,
@@ -49,7 +49,7 @@ pub fn stage<T: AsRef<[u8]>>(
     Ok(temporary)
 }
 
-/// Creates a file with a text that depends on it, and syncs the file.
+/// Creates a file, writes the content that `text` computes from it, and syncs it.
 fn create_synced<T: AsRef<[u8]>>(path: &Path, text: impl FnOnce(&File) -> io::Result<T>) -> io::Result<()> {
     let mut file = File::create(path)?;
     let text = text(&file)?;
@@ -57,8 +57,8 @@ fn create_synced<T: AsRef<[u8]>>(path: &Path, text: impl FnOnce(&File) -> io::Re
     host::sync_all(&file, path)
 }
 
-/// Writes bytes over damaged ones, durably. Other bytes of an unreadable block become zeros, which their readers
-/// take for damage in turn.
+/// Overwrites damaged bytes durably. If a disk block is unreadable, its other bytes become zeros, which
+/// readers then detect as damage.
 pub fn overwrite(path: &Path, offset: u64, bytes: &[u8]) -> Result<(), Fault> {
     let last = offset + (bytes.len() as u64).saturating_sub(1);
     let written = change_in_place(path, &[offset, last], |file| file.write_all_at(bytes, offset));
@@ -132,8 +132,8 @@ pub struct SalvagedFile {
     pub has_lost_bytes: bool,
 }
 
-/// Reads a file of records, of which the readable ones are still of use. Each unreadable sector is replaced by a line of
-/// question marks.
+/// Reads as much as possible of a file with independent records. Each unreadable sector is replaced by a line
+/// of question marks.
 pub fn salvage(path: &Path) -> io::Result<SalvagedFile> {
     match host::read_file(path) {
         Err(error) if host::is_unreadable(&error) => {}
@@ -160,7 +160,8 @@ pub fn read_fault(path: &Path, error: io::Error, damaged: impl FnOnce(&str) -> F
     if host::is_unreadable(&error) { damaged(UNREADABLE) } else { Fault::io("read file", path, error) }
 }
 
-/// The damage that a read has found. Fails if its error [says nothing](Fault::is_passing) about the file.
+/// Returns the error of a read as damage, or none if the read succeeded. Fails if the error is
+/// [transient](Fault::is_passing), and so says nothing about the file.
 pub fn damage_of<T>(read: Result<T, Fault>) -> Result<Option<Fault>, Fault> {
     match read {
         Err(fault) if fault.is_passing() => Err(fault),

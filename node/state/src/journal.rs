@@ -111,7 +111,7 @@ pub(crate) struct Journal {
     /// The capacity of `recent`.
     recent_bytes: usize,
     recent: Mutex<RecentCache>,
-    /// The records that the writer does not have yet.
+    /// Buffered records that have not been sent to the writer yet.
     held: Mutex<Vec<JournalRecord>>,
     writer: Worker<(Command, Reply)>,
     poison: Arc<Poison>,
@@ -210,7 +210,7 @@ impl Journal {
         Ok(())
     }
 
-    /// Makes everything up to `covered` durable, and records this in MARK.
+    /// Makes everything up to `covered` durable, and records this in the file MARK.
     pub(crate) fn sync(&self, covered: u64) -> Result<(), Fault> {
         self.request(Command::Sync(covered))
     }
@@ -256,7 +256,8 @@ impl Journal {
         Ok(JournalPage { entries, missing, next, covered })
     }
 
-    /// Reads entries from the segments, and counts their bytes. A damaged segment becomes suspect.
+    /// Reads entries from the segments, and counts their bytes. A damaged segment is reported to the
+    /// scrubber.
     fn read_from_disk(
         &self,
         backfills: &Backfills,
@@ -306,7 +307,8 @@ impl Journal {
         if self.writer.send((command, reply)) { Ok(()) } else { Err(self.writer_fault()) }
     }
 
-    /// The fault for a writer that has ended. It poisons the state with the reason before it ends.
+    /// The fault to report when the writer thread has ended. That thread poisons the state with the reason
+    /// before it ends.
     fn writer_fault(&self) -> Fault {
         self.poison.check().err().unwrap_or_else(|| {
             let ended = std::io::Error::other("the journal's thread has ended");

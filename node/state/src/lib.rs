@@ -1,9 +1,9 @@
 //! The state of a node: the ledger in memory, and its checkpoints on disk.
 //!
 //! The Raft log is the write-ahead log, and the state is the result of applying it. [`State::apply`] changes
-//! the ledger in memory, and hands the entry with its answers to the journal. From time to time, a
-//! checkpoint writes the changed parts of the ledger to disk. After a crash, the state begins at
-//! its last checkpoint, and the log is replayed from [`State::applied`] on:
+//! the ledger in memory, and hands the entry with its answers to the journal. From time to time, a checkpoint
+//! writes the changed parts of the ledger to disk. After a crash, the state begins at its last checkpoint,
+//! and the log is replayed from [`State::applied`] on:
 //!
 //! ```text
 //! log        1 2 3 4 5 6 7 8 9
@@ -11,9 +11,10 @@
 //! replay               6 7 8 9   applied again
 //! ```
 //!
-//! All files have checksums. A damaged part or journal record is repaired with the bytes of another node. A damaged
-//! checkpoint is rebuilt from the newest snapshot and the log, and [`State::recovery_notes`] reports it. Any other damage
-//! is a fault with a hint for the operator. The first fault poisons the state, so a node never serves a wrong record.
+//! All files have checksums. A damaged part or journal record is repaired with the bytes of another node. A
+//! damaged checkpoint is rebuilt from the newest snapshot and the log, and [`State::recovery_notes`] reports
+//! it. Any other damage is a fault with a hint for the operator. The first fault poisons the state, so a node
+//! never serves a wrong record.
 //!
 //! `docs/storage.md` explains the design.
 //!
@@ -23,7 +24,7 @@
 //! |---|---|---|
 //! | `inner` | the shared data of a [`State`], and the order of its locks | |
 //! | `apply` | prefetches and applies log entries, with backpressure | |
-//! | `read` | queries, forecasts, read views and audits | |
+//! | `read` | queries, dry runs, read views and audits | |
 //! | [`miss`] | retries a query after its records were read from disk | |
 //! | `checkpoint` | decides when a checkpoint is due, and drives its steps | |
 //! | `store` | the files of checkpoints: parts, pages, the LSM tree of keys, sled, compaction | `sm/gen-N/` |
@@ -235,7 +236,7 @@ impl State {
         self.inner.cluster.get_or_init(|| cluster);
     }
 
-    /// The repairs that were made when the state was opened, and the last one of the past day. There are none after a
+    /// The repairs made when the state was opened, and the latest repair of the past 24 hours. Empty after a
     /// clean stop or an ordinary crash.
     pub fn recovery_notes(&self) -> Vec<String> {
         self.inner.recovery_notes.iter().cloned().chain(self.inner.repairs.last_repair()).collect()
@@ -246,7 +247,7 @@ impl State {
         self.inner.applied.lock().clone()
     }
 
-    /// The rule level in force. This never waits either.
+    /// The rule level in force. This never waits for an entry that is being applied.
     pub fn rule_level(&self) -> u16 {
         self.inner.rule_level.load(Ordering::Acquire)
     }
@@ -287,7 +288,7 @@ impl State {
         files.open_gaps(&files.backfills())
     }
 
-    /// The gaps that the journal is set to keep, the newest first.
+    /// The gaps that should be filled because the retention settings cover them, the newest first.
     pub fn wanted_journal_gaps(&self) -> Vec<WantedGap> {
         self.inner.journal.files().wanted_gaps()
     }
@@ -312,7 +313,7 @@ impl State {
         self.inner.apply_times.clone()
     }
 
-    /// The figures of reads from disk, for monitoring.
+    /// The metrics of disk reads.
     pub fn read_metrics(&self) -> ReadMetrics {
         self.inner.settings.reads.clone()
     }

@@ -61,17 +61,18 @@ use tokio::sync::Semaphore;
 
 /// The reads of one query that are in flight at most.
 const READS_PER_QUERY: usize = 32;
-/// The same for all queries together. Each takes one of the runtime's blocking threads, which others need too.
+/// The maximum number of reads in flight for all queries together. Each takes one of the runtime's blocking
+/// threads, which other tasks need too.
 static READS: Semaphore = Semaphore::const_new(128);
 
 thread_local! {
-    /// The blocks of the query that this thread is running, if that will be retried.
+    /// The blocks already fetched for the query that this thread is running. None outside of a retry loop.
     static HELD: RefCell<Option<HeldBlocks>> = const { RefCell::new(None) };
     static ON_MISS: Cell<OnMiss> = const { Cell::new(OnMiss::Wait) };
 }
 
-/// Shows that some work runs inside [`retry`] or [`retry_blocking`], which alone make one. Whatever may unwind with a miss
-/// demands it. Do not pass it to another task or thread.
+/// A token proving that the code runs inside [`retry`] or [`retry_blocking`], which alone create it. Every
+/// function that may unwind on a miss requires it. Do not pass it to another task or thread.
 #[derive(Clone, Copy)]
 pub struct Attempt(());
 
@@ -93,7 +94,7 @@ impl OnMiss {
         OnMissGuard(ON_MISS.replace(self), PhantomData)
     }
 
-    /// What this thread does now, with its query's blocks if it unwinds.
+    /// This thread's current mode. For `Unwind`, also the blocks already fetched for its query.
     pub(crate) fn current() -> (OnMiss, Option<HeldBlocks>) {
         match (ON_MISS.get(), HELD.with_borrow(Clone::clone)) {
             (OnMiss::Unwind, None) => (OnMiss::Stall, None),
@@ -146,7 +147,7 @@ async fn fetch_in_turn(fetches: Vec<Fetch>) {
     }
 }
 
-/// Runs some work with a query's blocks.
+/// Runs one attempt of a query, with the blocks in `held` available to it.
 fn attempt<T>(held: &HeldBlocks, work: impl FnOnce() -> T) -> Result<T, Miss> {
     struct Restore(Option<HeldBlocks>);
     impl Drop for Restore {
@@ -158,7 +159,8 @@ fn attempt<T>(held: &HeldBlocks, work: impl FnOnce() -> T) -> Result<T, Miss> {
     Miss::catch(work)
 }
 
-/// Runs a query until it finds all its records in memory. A long one retries each of its steps, so that it does not begin anew.
+/// Reruns a query until it finds all its records in memory. A long query should retry each step separately,
+/// so that a miss does not restart all of it.
 pub async fn retry<F: Future>(mut query: impl FnMut(Attempt) -> F) -> F::Output {
     let held = HeldBlocks::default();
     loop {
@@ -189,7 +191,8 @@ pub fn retry_blocking<T>(mut query: impl FnMut(Attempt) -> T) -> T {
     }
 }
 
-/// Maps independent items. It goes on after the miss of one, so that the reads of several overlap.
+/// Applies `read` to independent items. It continues after a miss, so that the disk reads of several items
+/// run in parallel.
 pub fn overlap<I: IntoIterator, T>(items: I, mut read: impl FnMut(I::Item) -> T) -> Vec<T> {
     let mut found = Vec::new();
     let mut missing = Vec::new();

@@ -19,8 +19,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 /// A read lock on the ledger at the applied index.
 ///
-/// No entry is applied while a reader exists, so use one for a short query only. A thread that holds a reader must not
-/// take a second one, ask for a forecast, or write a checkpoint or snapshot, because that may deadlock.
+/// No entry is applied while a reader exists, so use one for a short query only. A thread that holds a reader
+/// must not take a second one, start a dry run, or write a checkpoint or snapshot, because that may deadlock.
 pub struct Reader<'a> {
     memory: RwLockReadGuard<'a, Memory>,
     _on_miss: OnMissGuard,
@@ -61,7 +61,8 @@ impl State {
     fn lock_for_reading(&self, on_miss: OnMiss) -> Result<Reader<'_>, Fault> {
         let mut memory = self.inner.settings.reads.time_lock(|| self.inner.memory.read());
 
-        // Usually, the next entry trims the chunks that readers have fetched. But there may be no entry for a long time.
+        // Usually, applying the next entry evicts the chunks that readers have fetched. But no entry may come
+        // for a long time.
         if memory.ledger.needs_trim() {
             drop(memory);
             let mut exclusive = self.inner.memory.write();
@@ -76,8 +77,9 @@ impl State {
         Ok(Reader { memory, _on_miss: on_miss.enter() })
     }
 
-    /// Runs some work in an entry of this time, and rolls it back. Returns the last applied index, and the result. There is
-    /// none after a panic of the work, which leaves the state as it was. Fails if the state is poisoned.
+    /// Runs `work` in a simulated log entry with this timestamp, and rolls it back. Returns the last applied
+    /// index and the result. If `work` panics, the result is none and the state is unchanged. Fails if the
+    /// state is poisoned.
     pub fn with_dry_run<T>(
         &self,
         _: Attempt,
@@ -92,7 +94,7 @@ impl State {
         }
         let index = memory.applied.index();
         let at = At { index: index + 1, stamp };
-        // A miss, too, must not pass the rollback.
+        // Catch misses as well as panics, so that unwinding cannot skip the rollback.
         let caught = |entry: &mut DryRun<'_>| {
             let _on_miss = OnMiss::Unwind.enter();
             catch_unwind(AssertUnwindSafe(|| Miss::catch(|| work(entry)))).ok()

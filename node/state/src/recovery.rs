@@ -101,7 +101,7 @@ pub(crate) fn open(
             Ok(verified) => Some(verified),
             Err(RecoveryError::Fault(fault)) => return Err(fault),
             Err(RecoveryError::Rebuild(reason)) => {
-                // A record that is read on demand reports its fault only there.
+                // A failed lazy read reports its fault only by poisoning the state.
                 if let Some(fault) = poison.check().err().filter(Fault::is_passing) {
                     return Err(fault);
                 }
@@ -113,7 +113,8 @@ pub(crate) fn open(
     };
 
     let newest = snapshots.first();
-    // The log may begin behind a damaged snapshot. An older state would then be no replacement for it, nor for the generation.
+    // The log may have been purged up to a damaged snapshot. An older state could then not be brought up to
+    // date, so fail.
     let indexes =
         [verified.as_ref().map(|found| &found.manifest.applied), newest.map(|found| &found.applied)];
     let intact_index = indexes.into_iter().flatten().map(Applied::index).max().unwrap_or(0);

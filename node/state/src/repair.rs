@@ -41,7 +41,7 @@ pub enum ScrubTarget {
     Journal(u64),
     /// The backfill file of the journal that begins at this index.
     Backfill(u64),
-    /// The small files that name the valid ones among the others: `CURRENT`, `MARK` and the list of runs.
+    /// The small files that list which other files are valid: `CURRENT`, `MARK` and the list of runs.
     Marks,
 }
 

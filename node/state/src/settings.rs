@@ -16,8 +16,8 @@ pub struct StateSettings {
     pub checkpoint_transactions: u64,
     /// The cache of sled, in bytes.
     pub store_cache_bytes: u64,
-    /// The memory of the process, in bytes. Unused records are evicted until the rest takes half of it.
-    /// None keeps all.
+    /// The memory budget of the process, in bytes. Unused records are evicted until the remaining ones take
+    /// half of it. None disables eviction.
     pub memory_bytes: Option<usize>,
     /// The size at which a journal segment is closed.
     pub journal_segment_bytes: u64,
@@ -34,11 +34,11 @@ pub struct StateSettings {
     pub checkpoint_timeout: Duration,
     /// The time in which all files of the node are read once, to find damage.
     pub scrub_interval: Duration,
-    /// Receives the finished percentage while the indexes are being built, and none after that.
+    /// Receives the progress in percent while the indexes are being built, and `None` afterwards.
     pub index_percent: watch::Sender<Option<u64>>,
     /// A callback for every step of writing. Tests use it to simulate crashes.
     pub steps: Steps,
-    /// Receives the figures of reads from disk.
+    /// Collects the metrics of disk reads.
     pub reads: ReadMetrics,
 }
 
@@ -63,12 +63,12 @@ impl Default for StateSettings {
     }
 }
 
-/// The memory of commands that work on a state without a node.
+/// The memory budget of offline commands, which open a state without running a node.
 const OFFLINE_MEMORY_BYTES: usize = 2 << 30;
-/// The memory for the records of an audit on a node without a limit.
+/// The memory for an audit's records if the node has no memory limit.
 const AUDIT_MEMORY_BYTES: usize = 1 << 30;
 
-/// The block cache of a node without a limit.
+/// The size of the block cache if the node has no memory limit.
 const BLOCK_CACHE_BYTES: usize = 128 << 20;
 
 /// The number of eviction steps in two rounds of the CLOCK hand. The first round only clears the used bit of a record,

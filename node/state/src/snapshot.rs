@@ -40,7 +40,7 @@ const LIST_MAGIC: &[u8; 8] = b"GJLIST01";
 const LIST_FILE: &str = "LIST";
 /// The cluster id of a node that has not joined a cluster yet.
 const UNKNOWN_CLUSTER: [u8; 16] = [0; 16];
-/// The next step if a snapshot is damaged. The state may need the same file.
+/// The hint for the operator if a snapshot is damaged. The current state may share the damaged file.
 pub const DAMAGED_SNAPSHOT_HINT: &str =
     "other running nodes can mend this; without them: gongji recover or gongji restore (see docs/restore.md)";
 
@@ -66,7 +66,7 @@ impl Snapshot {
         writer.finish()
     }
 
-    /// True if it has a list of pages.
+    /// True if the snapshot is a folder with a page list, rather than a single file.
     pub fn has_pages(&self) -> bool {
         self.path.extension().is_some_and(|extension| extension == "pages")
     }
@@ -87,7 +87,7 @@ impl Snapshot {
         BlockReader::open(path, LIST_MAGIC, Layout::Archival, String::new()).is_ok()
     }
 
-    /// Removes the snapshot in both its forms.
+    /// Removes both the snapshot's folder and its single-file copy.
     pub(crate) fn remove(&self) -> Result<(), Fault> {
         files::remove(&self.path.with_extension("snap"))?;
         remove_folder(&self.path.with_extension("pages"))
@@ -219,7 +219,7 @@ impl DamagedSnapshot {
     }
 }
 
-/// Moves snapshots into the quarantine of a data directory, in place of those that were there.
+/// Moves damaged snapshots into the quarantine folder, replacing any that were quarantined before.
 pub(crate) fn set_aside(dir: &Path, damaged: &[DamagedSnapshot]) -> Result<(), Fault> {
     let quarantine = dir.join("quarantine").join("snap");
     if !damaged.is_empty() {
@@ -277,7 +277,7 @@ pub(crate) fn describe(path: &Path, cluster: Option<[u8; 16]>) -> Result<Snapsho
     Ok(head.into_snapshot(path, summary.bytes()))
 }
 
-/// Opens a snapshot of this cluster, in either form.
+/// Opens a snapshot of this cluster, whether it is a folder or a single file.
 pub(crate) fn open(path: &Path, cluster: Option<[u8; 16]>) -> Result<OpenedSnapshot, Fault> {
     let opened = if path.is_dir() {
         let (head, parts) = open_folder(path, DAMAGED_SNAPSHOT_HINT)?;

@@ -1,4 +1,4 @@
-//! A hook into the work on disk.
+//! A hook that observes each step of writing to disk.
 
 use std::fmt;
 use std::sync::Arc;

@@ -56,7 +56,7 @@ const DAMAGED_MARKER: &str = "DAMAGED";
 const REBUILD_HINT: &str =
     "start the node again: it sets this folder aside and rebuilds it from snapshot and log";
 
-/// The checkpoint to which the pages in sled belong.
+/// The store's summary row in sled. It identifies the checkpoint to which the pages belong.
 #[derive(Serialize, Deserialize)]
 struct StoreHead {
     manifest: Manifest,
@@ -122,8 +122,9 @@ impl Store {
 
     /// Finds the last checkpoint, and verifies the sum of its digests.
     ///
-    /// A crash may have come between the publishing of a file and its entry into sled. Such files are replayed first. Files
-    /// after a missing number are removed, because sled has forgotten them, and their numbers will be used again.
+    /// A crash may have happened after a checkpoint file was published, but before it was recorded in sled.
+    /// Such files are replayed first. Files after a gap in the numbering are removed, because sled has lost
+    /// them, and their numbers will be reused.
     pub(crate) fn recover(&self, steps: &Steps) -> Result<Manifest, Fault> {
         loop {
             let head: Option<StoreHead> = self.read_checked_row(HEAD_KEY, "head")?;
@@ -153,7 +154,7 @@ impl Store {
         Ok(head.manifest)
     }
 
-    /// The parts whose pages are in sled.
+    /// Opens the parts from the page locations stored in sled.
     fn parts_from_index(&self, head: &StoreHead) -> Result<Parts, Fault> {
         let mut pages = Vec::new();
         self.index.scan(PAGE_KEYS_START, PAGE_KEYS_END, &mut |_, row| {
@@ -212,7 +213,7 @@ impl Store {
         Ok(())
     }
 
-    /// Makes these parts the current ones, and removes what they do not need.
+    /// Makes these parts the current ones, and removes obsolete files and legacy rows.
     fn set_current_parts(&self, parts: Arc<Parts>) -> Result<(), Fault> {
         *self.parts.write() = parts.clone();
         parts.remove_unused_files()

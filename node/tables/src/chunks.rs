@@ -41,23 +41,26 @@ const ALL_RECORDS: RecordMask = RecordMask::MAX;
 ///
 /// These invariants hold between calls:
 ///
-/// 1. **Shape.** `groups` has slots for exactly the full chunks. `tail` has fewer than [`CHUNK_LEN`] records, and is always
-///    resident. `resident_groups` counts the groups that have their chunks, and `resident_records` the records in those.
-/// 2. **Memory comes first.** A resident record is the current one. Any other record is clean, so storage has its current
-///    version. A fetched chunk may be older than memory, and counts only for the records that are not resident.
-/// 3. **Changes are marked.** A record is marked before it changes. Then it is in `changed` once, until the next entry
-///    begins. It has a dirty mark until an image has collected its chunk, and a full chunk with such a mark is in
-///    `dirty` or in `image_pending`.
-/// 4. **An image shows one moment.** A chunk in `image_pending` has not changed since the image began, because its first
-///    change moves it to `image_saved`. The records of a collected chunk are shared, and are copied before they change.
-/// 5. **Only clean records are evicted.** An eviction keeps the records with a dirty mark. It first trims the fetched
+/// 1. **Shape.** `groups` has slots for exactly the full chunks. `tail` has fewer than [`CHUNK_LEN`] records,
+///    and is always resident. `resident_groups` counts the groups whose chunks are in memory, and
+///    `resident_records` the records in them.
+/// 2. **Memory comes first.** A resident record is the current version. Any other record is clean, so storage
+///    has its current version. A fetched chunk may be older than memory, and is used only for the records
+///    that are not resident.
+/// 3. **Changes are marked.** A record is marked before it changes. It then appears once in `changed`, until
+///    the next entry begins. It stays dirty until an image has collected its chunk, and a full chunk with a
+///    dirty record is in `dirty` or in `image_pending`.
+/// 4. **An image shows one moment.** A chunk in `image_pending` has not changed since the image began,
+///    because its first change moves it to `image_saved`. The records of a collected chunk are shared, and
+///    are copied before they change.
+/// 5. **Only clean records are evicted.** An eviction keeps the dirty records. It first trims the fetched
 ///    chunks, which may be older than the records that it evicts.
 ///
-/// The caller has three duties:
+/// The caller must:
 ///
-/// * It calls [`Chunks::mark_changed`] before [`Chunks::record_mut`].
-/// * It takes an image to its end before it begins the next one.
-/// * It does not evict from the beginning of an image until storage has that image.
+/// * call [`Chunks::mark_changed`] before [`Chunks::record_mut`],
+/// * finish an image before it begins the next one,
+/// * not evict between the start of an image and the moment when storage has that image.
 #[derive(Clone, Debug)]
 pub struct Chunks<T> {
     groups: Vec<Group<T>>,
@@ -78,7 +81,7 @@ pub struct Chunks<T> {
     dirty: ChunkSet,
     /// Full chunks that the current image has not reached.
     image_pending: ChunkSet,
-    /// The current image has reached all full chunks before this one.
+    /// The position of the current image: it has collected all full chunks before this number.
     image_cursor: usize,
     /// Old versions of chunks that changed before the current image reached them.
     image_saved: Vec<ChunkImage<T>>,
@@ -270,7 +273,7 @@ impl<T: Clone> Chunks<T> {
         }
     }
 
-    /// The record with this row id, for a change. The caller must mark it first.
+    /// Mutable access to a record. The caller must mark it as changed first.
     pub fn record_mut(&mut self, row_id: usize) -> &mut T {
         let number = row_id / CHUNK_LEN;
         let offset = row_id % CHUNK_LEN;
@@ -324,7 +327,7 @@ impl<T> Chunks<T> {
 }
 
 impl<T: Clone> Chunks<Option<T>> {
-    /// Frees the memory of a chunk if it is empty. All empty chunks share one.
+    /// Frees the memory of the chunk with this row id if it is empty. All empty chunks share one allocation.
     pub fn release_if_empty(&mut self, row_id: usize) {
         let number = row_id / CHUNK_LEN;
         if number >= self.full_chunks {

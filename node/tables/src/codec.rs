@@ -20,7 +20,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 /// The version byte of stored values. A number is never reused for another layout.
 pub const VERSION: u8 = 4;
 
-/// The version byte of values with later fields.
+/// The version byte of values in which a field added after a release is set.
 pub const EXTENDED_VERSION: u8 = 5;
 
 /// The largest value that is decoded, in bytes.
@@ -29,7 +29,7 @@ pub const MAX_VALUE_BYTES: usize = 16 << 20;
 const CONFIG: Configuration<LittleEndian, Fixint, Limit<MAX_VALUE_BYTES>> =
     bincode::config::legacy().with_limit::<MAX_VALUE_BYTES>();
 
-/// An error of bytes that are not a value of the expected kind.
+/// The reason why bytes are not a value of the expected type.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DecodeError {
     /// There are no bytes, or this program does not know their version.
@@ -66,7 +66,7 @@ pub fn append<T: Serialize>(value: &T, out: &mut Vec<u8>) {
     }
 }
 
-/// Appends a value as bincode. Returns false, and appends nothing, if it has later fields.
+/// Appends a value as bincode. Returns false, and appends nothing, if a `later` field is set.
 fn append_plain<T: Serialize>(value: &T, out: &mut Vec<u8>) -> bool {
     let start = out.len();
     let is_encoded =
@@ -88,7 +88,7 @@ impl bincode::enc::write::Writer for VecWriter<'_> {
     }
 }
 
-/// Stores sixteen bytes as one number. The stored bytes are the same as one by one, but this is
+/// A serde adapter that stores sixteen bytes as one `u128`. The encoding is the same as byte by byte, but
 /// much faster.
 pub mod sixteen {
     use serde::{Deserialize, Deserializer, Serializer};
@@ -104,7 +104,7 @@ pub mod sixteen {
     }
 }
 
-/// Stores bytes with one copy, which is much faster than one by one.
+/// A serde adapter that copies a byte string at once, which is much faster than byte by byte.
 pub mod raw {
     use alloc::vec::Vec;
     use serde::{Deserialize, Deserializer, Serializer};
@@ -123,8 +123,8 @@ pub mod raw {
     }
 }
 
-/// Decodes a list that is not a `Vec`. Its own decoder would allocate memory for as many items as
-/// the bytes claim.
+/// Decodes a list type other than `Vec`. That type's own decoder would preallocate whatever length the input
+/// claims.
 pub fn list<
     'de,
     L: Default + Extend<T> + IntoIterator<Item = T>,
@@ -153,21 +153,22 @@ pub fn list<
     deserializer.deserialize_seq(Items(L::default(), PhantomData))
 }
 
-/// Stores a field that a struct got after a release, at its end:
+/// A serde adapter for a *later field*: an optional field that was added at the end of a struct after a
+/// release.
 ///
 /// ```text
 /// #[serde(with = "codec::later")]
 /// pub ward: Option<Ward>,
 /// ```
 ///
-/// Rules set it only from a new level on. Then all nodes know the field.
+/// Rules may set it only from a new rule level on, at which all nodes know the field.
 pub mod later {
     use super::extended;
     use serde::{Deserialize, Deserializer, Serialize, Serializer, ser::Error};
 
     // `is_human_readable` tells the two encodings apart: it is true for the extended one, and false for bincode.
 
-    /// A later field that is there.
+    /// The value of a later field that is set.
     #[derive(Deserialize)]
     #[serde(rename = "later")]
     struct Later<T>(T);
@@ -282,7 +283,7 @@ pub(crate) fn append_all<'a, T: Serialize + 'a>(
     }
 }
 
-/// Decodes the first `count` records of [`append_all`], which has `max_records` at most.
+/// Decodes the first `count` records written by [`append_all`]. The input may have at most `max_records`.
 pub(crate) fn decode_first<T: DeserializeOwned>(
     bytes: &[u8],
     count: usize,

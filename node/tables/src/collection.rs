@@ -10,11 +10,11 @@ use alloc::vec::Vec;
 /// A table or an index. Its changes can be undone, and its content may be evicted once it is stored. With the default
 /// methods, nothing is evicted.
 pub trait Collection {
-    /// Begins an entry. A forecast sets `keep_undo_log`, so that its changes can be undone.
+    /// Begins a log entry. A dry run sets `keep_undo_log`, so that its changes can be undone.
     fn begin_entry(&mut self, keep_undo_log: bool);
-    /// Undoes the changes of a forecast.
+    /// Undoes the changes of a dry run.
     fn undo(&mut self);
-    /// True if a start needs only the last part.
+    /// True if only the last part must be loaded at startup.
     fn loads_lazily() -> bool
     where
         Self: Sized,
@@ -31,8 +31,8 @@ pub trait Collection {
     fn begin_key_image(&mut self) {}
     /// Appends key changes of the image, until the output has reached the limit.
     fn take_key_changes(&mut self, _set: u8, _limit: usize, _out: &mut Vec<KeyChange>) {}
-    /// Appends the keys of those records in a chunk that an older version of the table lacks. Returns none if this table
-    /// is not a later version of it.
+    /// Appends the keys of the records in `chunk` that `older` lacks. Returns none if this table is not a
+    /// later version of `older`.
     fn keys_added_since(
         &self,
         _older: &Self,
@@ -57,7 +57,7 @@ pub trait Collection {
     fn trim_fetched(&mut self) {}
     /// Drops the fetched chunks with all their records.
     fn drop_fetched(&mut self) {}
-    /// Decides if the unused records of fetched chunks stay resident, too.
+    /// Sets whether the unused records of fetched chunks stay resident, too.
     fn keep_whole_chunks(&mut self, _enabled: bool) {}
     /// The size of the records in memory, in bytes.
     fn resident_bytes(&self) -> usize {
@@ -65,8 +65,8 @@ pub trait Collection {
     }
 }
 
-/// A table of records. They count in the digest, and are stored in parts. The names of the parts begin with the number
-/// `table`.
+/// A table of records that are included in the digest and stored in parts. The names of its parts begin with
+/// the number `table`.
 pub trait Persistent: Collection {
     /// Hashes the records that this entry has changed. It must be called once at the end of each entry.
     fn hash_changes(&mut self, hasher: &mut ChangeHasher);
@@ -84,11 +84,12 @@ pub trait Persistent: Collection {
         Self: Sized;
 }
 
-/// An index. It can be rebuilt from records, so it does not count in the digest, and has no parts.
+/// A secondary index. It can be rebuilt from the records, so it is not included in the digest, and has no
+/// parts.
 pub trait SecondaryIndex: Collection {
-    /// Adds those of these keys that belong to this set.
+    /// Adds the given keys that belong to the key set with the number `set`.
     fn add_stored_keys(&mut self, set: u8, keys: &[StoredKey]);
-    /// The [`checksum`](crate::checksum) of all keys, if the set has this number.
+    /// The [`checksum`](crate::checksum) of all keys, encoded with the set number `set`.
     fn checksum(&self, set: u8) -> u128;
 }
 

@@ -1,4 +1,5 @@
-//! Maps that grow with the years. Their stored records are evicted, and are then read from storage at each use.
+//! Maps that grow without bound. Once stored, their records are evicted, and then read from storage at each
+//! use.
 
 use super::changes::ChangeHasher;
 use super::{Collection, Map, Part, Persistent, Storage};
@@ -12,9 +13,9 @@ use core::ops::{Bound, RangeBounds};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-/// Names that are read at once.
+/// The number of part names that are read at once.
 const NAMES_PER_READ: usize = 4_096;
-/// The records that a range reads first. Each further batch is twice as long.
+/// The number of records in the first batch of a range query. Each further batch is twice as long.
 const FIRST_BATCH_LEN: usize = 512;
 
 /// The storage, and the number of the table there.
@@ -41,7 +42,7 @@ pub struct EvictableMap<K, R> {
     resident: Map<K, R>,
     /// Tombstones: the keys of removed records that storage may still have.
     removed: BTreeSet<K>,
-    /// The tombstones that the present entry or forecast has added.
+    /// The tombstones that the current entry or dry run has added.
     newly_removed: Vec<K>,
     storage: Option<TableStorage>,
     /// True while all records are in memory.
@@ -118,7 +119,7 @@ impl<K: Copy + Ord + Serialize + DeserializeOwned, R: Clone + DeserializeOwned> 
         }
     }
 
-    /// The record with this key, for a change. If there is none, adds a default one.
+    /// Mutable access to the record with this key. If there is none, adds a default one.
     pub fn get_or_default(&mut self, key: K) -> &mut R
     where
         R: Default,

@@ -32,7 +32,7 @@ pub trait Sharded: Hash {
 /// The row ids of records, by a hash of their keys. It does not store the keys themselves.
 #[derive(Clone, Debug)]
 pub struct HashIndex {
-    /// Their number is a power of two.
+    /// The number of shards is a power of two.
     shards: Vec<HashTable<Entry>>,
     hasher: DefaultHashBuilder,
     len: usize,

@@ -109,7 +109,7 @@ pub struct KeySet<K> {
     /// All stored keys before this one were removed, so a range need not read them.
     low_watermark: Option<K>,
     storage: Option<SetStorage>,
-    /// Set during a forecast.
+    /// Set during a dry run.
     undo_log: Option<UndoLog<K>>,
 }
 
@@ -120,7 +120,7 @@ struct SetStorage {
     set: u8,
 }
 
-/// The old values of everything that a forecast has changed.
+/// The old values of everything that a dry run has changed.
 #[derive(Clone)]
 struct UndoLog<K> {
     /// The keys with their old values in `changed`, in the order of the changes.
@@ -152,7 +152,8 @@ pub fn stored_key(set: u8, key: impl SortableKey) -> StoredKey {
     key.write(KeyBuffer::new(set)).finish()
 }
 
-/// A sum of hashes of keys. Two sets with the same one have the same keys.
+/// An order-independent checksum: the sum of the keys' hashes. It is used to check that two sets have the
+/// same keys.
 pub fn checksum(keys: impl Iterator<Item = StoredKey>) -> u128 {
     keys.map(|key| xxhash_rust::xxh3::xxh3_128(&key)).fold(0, u128::wrapping_add)
 }

@@ -17,14 +17,15 @@ pub struct Map<K, R> {
     records: BTreeMap<K, R>,
     /// The keys that this entry has changed, possibly with duplicates.
     changed: Vec<K>,
-    /// The keys that have changed since the last image. All values are true, so that an image can take this as it is.
+    /// The keys that have changed since the last image. All values are true, so that the map can be moved
+    /// into `image_pending` as it is.
     dirty: BTreeMap<K, bool>,
     /// The keys that the current image has not reached. True for those that have changed since
     /// the previous image.
     image_pending: BTreeMap<K, bool>,
     /// Old versions of records that changed before the current image reached them.
     image_saved: Vec<SavedRecord<K, R>>,
-    /// Old versions of the records that a forecast has changed, in the order of the changes.
+    /// Old versions of the records that a dry run has changed, in the order of the changes.
     undo_log: Option<Vec<(K, Option<R>)>>,
 }
 
@@ -52,7 +53,7 @@ impl<K, R> Default for Map<K, R> {
 }
 
 impl<K: Copy + Ord, R: Clone> Map<K, R> {
-    /// Must be called before a record changes. Saves its old version for an image or a forecast.
+    /// Must be called before a record changes. Saves its old version for an image or a dry run.
     fn mark_changed(&mut self, key: K) {
         if !self.image_pending.is_empty()
             && let Some(has_changed) = self.image_pending.remove(&key)
@@ -75,13 +76,13 @@ impl<K: Copy + Ord, R: Clone> Map<K, R> {
         self.records.get(&key)
     }
 
-    /// The record with this key, for a change.
+    /// Mutable access to the record with this key.
     pub fn get_mut(&mut self, key: K) -> Option<&mut R> {
         self.mark_changed(key);
         self.records.get_mut(&key)
     }
 
-    /// The record with this key, for a change. If there is none, adds a default one.
+    /// Mutable access to the record with this key. If there is none, adds a default one.
     pub fn get_or_default(&mut self, key: K) -> &mut R
     where
         R: Default,

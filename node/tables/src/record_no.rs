@@ -9,7 +9,7 @@ use core::marker::PhantomData;
 use serde::de::{Error, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// The capacity of a table. The names of its parts have 32 bits for a chunk.
+/// The capacity of a table. It is limited because part names have 32 bits for the chunk number.
 pub(super) const MAX_RECORDS: usize = CHUNK_LEN << 32;
 
 /// The number of a record in its table. Records are numbered in the order in which they are added,

@@ -9,23 +9,23 @@ pub type StoredKey = [u8; 20];
 /// A stored key, and true if it was added or false if it was removed.
 pub type KeyChange = (StoredKey, bool);
 
-/// The storage of a node. Several readers may use it at once, and it reads the items of one call in
-/// parallel. After a disk error, it must end the node instead of returning.
+/// The storage of a node. Several readers may use it at once, and it reads the items of one call in parallel.
+/// After a disk error, it must stop the node instead of returning.
 ///
-/// During a query or a forecast, a call may unwind instead of waiting for the disk. So a collection must be consistent,
-/// and its undo log complete, whenever it reads a record.
+/// During a query or a dry run, a call may unwind instead of waiting for the disk. So a collection must be
+/// consistent, and its undo log complete, whenever it reads a record.
 pub trait Storage: Send + Sync {
     /// The bytes of parts as they were last stored.
     fn read_parts(&self, names: &[PartName]) -> Vec<Vec<u8>>;
     /// The bytes of a part, if there is one with this name.
     fn find_part(&self, name: &[u8]) -> Option<Vec<u8>>;
-    /// The same for several names.
+    /// Like `find_part`, for several names.
     fn find_parts(&self, names: &[Vec<u8>]) -> Vec<Option<Vec<u8>>> {
         names.iter().map(|name| self.find_part(name)).collect()
     }
-    /// The first names of parts in a range, up to this number.
+    /// The first `limit` part names in a range.
     fn part_names(&self, from: &[u8], until: &[u8], limit: usize) -> Vec<Vec<u8>>;
-    /// The first stored keys of a range, up to this number.
+    /// The first `limit` stored keys in a range.
     fn key_range(&self, from: &StoredKey, until: &StoredKey, limit: usize) -> Vec<StoredKey>;
     /// For each key, the stored ones that begin with the same [`HASH_PREFIX_LEN`] bytes.
     fn keys_with_same_hash(&self, keys: &[StoredKey]) -> Vec<Vec<StoredKey>>;

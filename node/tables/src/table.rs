@@ -52,7 +52,8 @@ impl<K: Key> Sharded for K {}
 
 /// The number of the newest fence keys that stay in memory although they are stored.
 const MAX_RESIDENT_FENCE_KEYS: usize = 1 << 16;
-/// The length of the prefix of a stored fence key: the number of its table, and a log position. Its chunk follows.
+/// The length of the prefix of a stored fence key: the table number and a log position. The chunk number
+/// follows it.
 const FENCE_PREFIX_LEN: usize = 1 + 10;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -70,23 +71,25 @@ pub struct Table<K, R> {
     index: HashIndex,
     /// The last key of each full chunk, if the keys ascend.
     fence_keys: VecDeque<K>,
-    /// The number of the first chunk among them. The keys of earlier ones are stored.
+    /// The number of the chunk to which `fence_keys[0]` belongs. The fence keys of earlier chunks are only in
+    /// storage.
     first_fenced_chunk: usize,
     rows: Chunks<Row<K, R>>,
     /// The number of records whose keys are stored.
     stored_keys: usize,
     /// The row ids whose keys are in the current image, and have not been taken yet.
     key_image: ops::Range<usize>,
-    /// Some ascending keys that the next transactions need, with their probable row ids.
+    /// A lookup cache for ascending keys: the keys that the next transactions need, with their probable row
+    /// ids.
     hints: Vec<(K, usize)>,
-    /// Set during a forecast.
+    /// Set during a dry run.
     undo_log: Option<UndoLog<R>>,
 }
 
-/// The old values of everything that a forecast has changed.
+/// The old values of everything that a dry run has changed.
 #[derive(Clone, Debug)]
 struct UndoLog<R> {
-    /// The number of records before the forecast.
+    /// The number of records before the dry run.
     len: usize,
     old_records: Vec<(RecordNo<R>, R)>,
 }
@@ -136,8 +139,8 @@ impl<K, R> Table<K, R> {
         (0..self.len()).map(RecordNo::new)
     }
 
-    /// The number of records before the first one for which this is false. It must be false for all
-    /// later ones, too.
+    /// The number of leading records for which `is_before` is true, by binary search. It must be false for
+    /// all later records.
     pub fn partition_point(&self, is_before: impl Fn(&R) -> bool) -> usize {
         let mut low = 0;
         let mut high = self.len();
@@ -249,7 +252,8 @@ impl<K: Key, R> Table<K, R> {
         self.index.find(key, has_key).or_else(|| self.find_stored(key, has_key)).map(RecordNo::new)
     }
 
-    /// The storage, unless the hash index has all records. Then a key that the index lacks does not exist.
+    /// The storage, if a lookup may need it. None if the hash index covers all records, because a key that it
+    /// lacks then does not exist.
     fn storage_if_unindexed(&self) -> Option<(&dyn Storage, u8)> {
         if self.index.len() < self.len() { self.rows.storage() } else { None }
     }
@@ -359,7 +363,7 @@ impl<K: Key, R> Table<K, R> {
 }
 
 impl<K: Key, R: Clone + Default> Table<K, R> {
-    /// The record with this key, for a change. If there is none, adds a default one.
+    /// Mutable access to the record with this key. If there is none, adds a default one.
     pub fn get_or_default(&mut self, key: K) -> &mut R {
         let number = self.find_and_index(key).unwrap_or_else(|| self.add(key, R::default()));
         &mut self[number]

@@ -1,5 +1,5 @@
-//! Checkers that compare a history with the ledger and the nodes. Each returns the violations that it
-//! finds. A bad history in `checker/tests.rs` proves that it can find one.
+//! Checkers that compare a test's history with the ledger and the nodes. Each returns the violations that it
+//! finds. `checker/tests.rs` uses faulty histories to show that each checker can fail.
 
 mod order;
 #[cfg(test)]
@@ -25,8 +25,8 @@ type Identity = (Caller, RequestId);
 /// The log index and offset at which a transaction was decided.
 type Position = (u64, u32);
 
-/// Removes everything that a later answer to the same transaction may add, so that it equals the
-/// first one.
+/// Normalizes an outcome by removing what only later answers to the same transaction contain, so that it
+/// equals the first answer.
 fn first_answer(outcome: &Outcome) -> Outcome {
     let mut outcome = outcome.clone();
     match &mut outcome {
@@ -150,8 +150,8 @@ pub fn streams_equal(ours: NamedEntries<'_>, theirs: NamedEntries<'_>, from: u64
     Violations::new()
 }
 
-/// Returns true unless a decision shows that it is about another transaction. The journal has
-/// transactions in their canonical form: without fractions of a millisecond, for example.
+/// Returns false only if the decision records a transaction other than `sent`. The journal has transactions
+/// in their canonical form: without fractions of a millisecond, for example.
 fn matches_transaction(decision: &Decision, sent: &Transaction) -> bool {
     let canonical = |sent| wire::transaction_from_proto(sent).map(|sent| wire::transaction_to_proto(&sent));
     decision
@@ -181,9 +181,9 @@ fn first_known(ops: &[Op]) -> BTreeMap<u64, Duration> {
 /// The decisions of a ledger, indexed for the comparison with a history.
 #[derive(Default)]
 struct Decisions<'a> {
-    /// Those that the ledger records under their request id.
+    /// The decisions that the ledger records under their request id.
     recorded: HashMap<Identity, &'a Decision>,
-    /// Refusals that it does not record, which only their position identifies.
+    /// Refusals that the ledger does not record under their request id, by their position.
     unrecorded: HashMap<Position, &'a Outcome>,
     /// Requests that were reversed before they arrived, with the position of the reversal.
     blocked: HashMap<Identity, Position>,
@@ -217,8 +217,8 @@ impl<'a> Decisions<'a> {
         decisions
     }
 
-    /// Returns true if the ledger has an answer that a client got. `recorded` is the outcome that
-    /// it has for the client's transaction.
+    /// Returns true if the ledger has the `answer` that a client got. `recorded` is the outcome that the
+    /// ledger has recorded for the client's transaction.
     fn contains(&self, identity: &Identity, recorded: Option<&Outcome>, answer: &Outcome) -> bool {
         let position = position(answer);
         if is_reversed_before_arrival(answer) {
@@ -263,8 +263,8 @@ pub fn acknowledged_once(ops: &[Op], entries: &[Entry]) -> Violations {
     violations
 }
 
-/// Returns true if an attempt that did not fail can have caused the entry at this index. One that was
-/// sent after a client knew the entry cannot.
+/// Returns true if an attempt that did not fail can have caused the entry at this index. An attempt sent
+/// after a client had already seen that index cannot have.
 fn has_possible_cause(op: &Op, index: u64, known_since: &BTreeMap<u64, Duration>) -> bool {
     let candidates = op.attempts.iter().filter(|attempt| attempt.reply.is_ok());
     let Some(invoked) = candidates.map(|attempt| attempt.invoked).min() else { return false };

@@ -87,7 +87,7 @@ pub struct Cluster {
     pub nodes: Vec<Node>,
     /// The cluster's id, once it is formed.
     pub id: String,
-    /// The settings. `nodes` there are those of the beginning.
+    /// The settings. Their `nodes` lists only the initial nodes.
     pub settings: Settings,
     keyring: Option<Keyring>,
 }
@@ -294,7 +294,7 @@ impl Cluster {
             };
 
             match proto::status::reason_of(&status) {
-                // An election came in between. The request may still be running, or be done.
+                // An election interrupted the request. It may still be running, or have succeeded.
                 Some(Reason::NoLeader | Reason::OutcomeUnknown) if started.elapsed() < CONVERGE_TIMEOUT => {}
                 // On a busy machine, a node may not have been reached in time.
                 None if status.code() == tonic::Code::Unavailable && started.elapsed() < CONVERGE_TIMEOUT => {
@@ -440,7 +440,7 @@ impl Cluster {
     async fn request_status(&self, node_index: usize, request: StatusRequest) -> Option<StatusResponse> {
         let mut stub = self.stub(node_index);
         let call = tokio::time::timeout(STATUS_TIMEOUT, stub.status(request));
-        // A node that is starting knows no margin.
+        // A node that is still starting reports no `margin`.
         Some(call.await.ok()?.ok()?.into_inner()).filter(|status| status.margin.is_some())
     }
 

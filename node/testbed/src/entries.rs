@@ -16,7 +16,7 @@ pub struct EntryStream {
 }
 
 impl EntryStream {
-    /// Reads the entries with their transactions up to an index, from the first that the node still has.
+    /// Reads the entries with their transactions, from the oldest that the node still has up to `last_index`.
     ///
     /// # Errors
     /// The node does not stream that far.

@@ -115,7 +115,7 @@ impl History {
         SystemTime::now() - self.clock_lag
     }
 
-    /// The transaction of a request, with an id of the cluster's time.
+    /// Turns a request into a transaction whose request id carries the cluster's time.
     pub(crate) fn with_id(&self, request: workload::Request) -> v1::Transaction {
         if self.clock_lag.is_zero() {
             return workload::transaction(request);
@@ -236,7 +236,7 @@ impl History {
         self.started.elapsed()
     }
 
-    /// Writes the history to a file, one line an attempt, to be read next to the nodes' stderr.
+    /// Writes the history to a file, one line per attempt, for comparison with the nodes' stderr.
     pub fn save(&self, path: &Path) -> std::io::Result<()> {
         let mut text = String::new();
         for op in self.ops.lock().iter() {

@@ -38,7 +38,7 @@ pub enum Error {
     NotStarted {
         /// The node's id.
         node: u64,
-        /// The end of its process.
+        /// How its process ended.
         exit: Exit,
     },
     /// A node refused to change the cluster.
@@ -47,7 +47,7 @@ pub enum Error {
     /// The certificates could not be created.
     #[error("no certificates: {0}")]
     Certificates(#[from] node::trust::issue::IssueError),
-    /// A call has no outcome.
+    /// A client call failed without an outcome.
     #[error(transparent)]
     Client(#[from] client::Error),
     /// A transaction had another outcome than it should have.

@@ -13,7 +13,7 @@ use tokio::sync::oneshot;
 /// The number of lines of stderr that an [`Exit`] shows to people.
 const MAX_SHOWN_LINES: usize = 5;
 
-/// The end of a process.
+/// How a process ended.
 #[derive(Clone, Debug)]
 pub struct Exit {
     /// The exit code, or none if a signal ended the process.
@@ -33,7 +33,7 @@ impl fmt::Display for Exit {
     }
 }
 
-/// A command without the settings of gongji in the environment. It speaks English.
+/// A command for the program, with English messages and without inherited `GONGJI_*` environment variables.
 pub fn command(program: impl AsRef<OsStr>) -> Command {
     let mut command = Command::new(program);
     for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("GONGJI_")) {
@@ -51,10 +51,10 @@ pub fn send_signal(pid: u32, signal: Signal) {
     }
 }
 
-/// A running process. Dropping it kills the process.
+/// A running child process. Dropping it kills the child.
 ///
-/// Its stdin stays open as long as this process runs. With `--stop-with-stdin` a node ends when
-/// this process does, even after a crash.
+/// The child's stdin stays open as long as the parent runs. So a node with `--stop-with-stdin` ends with the
+/// parent, even if the parent crashes.
 #[derive(Debug)]
 pub struct Server {
     child: Child,

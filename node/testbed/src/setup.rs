@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 use workload::{Family, Plan, Request};
 
-/// The first delay until an area opens. It doubles with every attempt, because the ledger refuses a
-/// date that has passed.
+/// How far in the future the first attempt opens an area. It doubles with every attempt, because the ledger
+/// refuses a time that has passed.
 const FIRST_OPENING_DELAY: Duration = Duration::from_millis(300);
 const MAX_OPENING_ATTEMPTS: u32 = 8;
 
@@ -17,8 +17,8 @@ fn now(history: Option<&History>) -> SystemTime {
     history.map_or_else(SystemTime::now, History::now)
 }
 
-/// Submits requests in batches until every outcome is known. All must be done, or refused for one of these reasons. A
-/// history keeps the calls.
+/// Submits requests in batches until every outcome is known. Each must succeed, or be refused for one of the
+/// `allowed_refusals`. The calls are recorded in `history`, if given.
 ///
 /// # Errors
 /// The cluster does not answer, or refuses for another reason.
@@ -48,8 +48,8 @@ pub async fn submit(
     }
 }
 
-/// Registers areas with a hospital and a pharmacy each, and opens them. Areas that exist are used. The ledger keeps
-/// the accounts of a province that has not chosen.
+/// Registers areas with a hospital and a pharmacy each, and opens them. Existing areas are reused. Accounts
+/// are kept in the ledger, unless the province has already chosen where to keep them.
 ///
 /// # Errors
 /// The cluster does not answer, or refuses.
@@ -66,7 +66,7 @@ pub async fn register(
     for attempt in 0..MAX_OPENING_ATTEMPTS {
         let from = now(history) + FIRST_OPENING_DELAY * (1 << attempt);
         let opened = closed.iter().map(|area| workload::open(area, from));
-        // An area that was opened as often as possible is open.
+        // `OpeningsFull` means that earlier setups have opened the area already.
         let allowed_refusals = &[Reason::EffectiveInPast, Reason::OpeningsFull];
         let outcomes = submit(client, history, opened.collect(), allowed_refusals).await?;
         let is_late = |outcome: &Outcome| matches!(outcome, Outcome::Refused(refused) if refused.reason == Reason::EffectiveInPast);
@@ -101,7 +101,7 @@ pub async fn hold_externally(client: &Client, areas: &[&str]) -> Result<(), Erro
     submit(client, None, choices, &[Reason::EffectiveInPast]).await.map(drop)
 }
 
-/// The most transactions that create one family.
+/// The maximum number of transactions needed to create one family.
 const TRANSACTIONS_PER_FAMILY: usize = 8;
 
 /// Creates families in open areas: enrols them, credits their accounts, and binds them.
@@ -127,7 +127,8 @@ pub async fn create_funded_families(client: &Client, plan: &Plan) -> Result<Arc<
         .await
 }
 
-/// Creates families with these requests, before and after their relations are proposed.
+/// Creates families. `enrol` gives a family's requests before its relation is proposed, and `accept` those
+/// after.
 ///
 /// # Errors
 /// The cluster does not answer, or refuses.
@@ -149,7 +150,8 @@ pub async fn create(
                 success.as_ref().and_then(|success| success.relation()).unwrap_or_default().into();
         }
         let accepted = chunk.iter().flat_map(&accept).collect();
-        // Under the policy of October 2026, the donor has bound her relative alone.
+        // Under the policy of October 2026, the donor's proposal activates the relation at once, so accepting
+        // it is refused.
         submit(client, history, accepted, &[Reason::RelationNotPending]).await?;
     }
     Ok(families.into())

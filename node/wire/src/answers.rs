@@ -34,7 +34,7 @@ pub fn answer_to_proto(request: RequestId, answer: &Answer) -> pb::Result {
     result
 }
 
-/// The nearest request that would have been possible.
+/// Converts the hint of a refusal, such as the largest amount that would have been accepted.
 fn hint_to_proto(hint: &Hint) -> pb::Hint {
     let kind = match hint {
         Hint::AtMost(amount) | Hint::Frozen(amount, _) => hint::Kind::AtMost(format_yuan(*amount)),

@@ -1,7 +1,7 @@
-//! Reads and writes transactions. Each verb has a message of its own, with the same fields.
+//! Reads and writes transactions. Each transaction type has its own message, with the same fields.
 //!
-//! A verb is converted by the names of its fields. Only verbs whose messages have another form are
-//! written out. The tests check that random verbs survive a round trip.
+//! Most types are converted by the names of their fields. Only types whose messages differ have hand-written
+//! conversions. The tests check that random transactions survive a round trip.
 
 mod transaction_types;
 
@@ -23,14 +23,15 @@ use ledger::rules::*;
 use ledger::{Call, Day, Institution, MedType, Person, RelationId};
 use proto::v1::{self as pb, fund_quota, party::Who, set_quota, set_tariff, transaction::Call as PbCall};
 
-/// The most relations in one order of donors.
+/// The maximum number of relations in a beneficiary's priority order of donors.
 pub const MAX_ORDER: usize = 256;
 /// The most days in each list of a calendar.
 pub const MAX_CALENDAR_DAYS: usize = 366;
-/// The most fingerprints that a request may name. The rule takes fewer.
+/// The maximum number of key fingerprints in a request. The ledger's rule has a lower limit.
 const MAX_FINGERPRINTS: usize = 16;
 
-// `transaction_types` converts the verbs whose messages have the same fields. These are the other ones.
+// `transaction_types` converts the types whose messages have the same fields. The remaining types follow
+// here.
 conversions! {
     SetCalendar { year by year, holidays, workdays }
     SetInsuranceStatus { person, status by settable_status }
@@ -51,7 +52,7 @@ fn level(number: &u32) -> Result<u16, BadField> {
     Ok(text::parse_rule_level(*number)?)
 }
 
-/// Reads a status that an agency may set. The other ones have verbs of their own.
+/// Reads a status that an agency may set. The other statuses have their own transaction types.
 fn settable_status(number: &i32) -> Result<InsuranceStatus, BadField> {
     match read_insurance_status("", *number)? {
         InsuranceStatus::Terminated => Err("is set by terminate_insurance")?,
@@ -83,7 +84,8 @@ impl Read<pb::ProposeRelation> for ProposeRelation {
 
 impl Read<pb::EnrolAndPropose> for ProposeRelation {
     fn read(message: &pb::EnrolAndPropose) -> Result<ProposeRelation, BadField> {
-        // Otherwise the verb would be written back as another message than its sender has sealed.
+        // Without an enrolment, this would convert back to `ProposeRelation`, which is not the message that
+        // the sender signed.
         if message.donor_enrolment.is_none() && message.beneficiary_enrolment.is_none() {
             return Err(BadField::new("beneficiary_enrolment", "is missing"));
         }
@@ -98,7 +100,7 @@ impl Read<pb::EnrolAndPropose> for ProposeRelation {
     }
 }
 
-/// Writes a proposal. One that names an insurance has a message of its own.
+/// Writes a proposal: as `EnrolAndPropose` if it has an enrolment, and otherwise as `ProposeRelation`.
 fn write_proposal(payload: &ProposeRelation) -> PbCall {
     let donor = payload.donor.write();
     let beneficiary = payload.beneficiary.write();
@@ -224,7 +226,7 @@ impl Write<pb::FundQuota> for FundQuota {
 impl Read<pb::ReportExport> for ReportExport {
     fn read(message: &pb::ReportExport) -> Result<ReportExport, BadField> {
         let table = (message.table != 0).then(|| read_field("table", &message.table)).transpose()?;
-        // The defaults stay out of the log, so that they need no later rule level.
+        // Default values are stored as `None`, so that they do not require a later rule level.
         Ok(ReportExport {
             written_at: read_field("written_at", &message.written_at)?,
             digest: read_field("digest", &message.digest)?,
@@ -292,14 +294,14 @@ fn med_type_or_default(kind: &String, institution: Institution) -> Result<MedTyp
     }
 }
 
-/// The two verbs for a personal share have the same fields.
+/// Generates the conversions of `Settle` and `AuthoriseSpend`, which have the same fields.
 macro_rules! spend_conversions {
     ($name:ident) => {
         impl Read<pb::$name> for $name {
             fn read(message: &pb::$name) -> Result<$name, BadField> {
                 let institution = read_field("institution", &message.institution)?;
                 let beneficiary = read_field("beneficiary", &message.beneficiary)?;
-                // The default is the patient's own electronic code.
+                // The default credential is the patient's own electronic code.
                 let own = Credential { kind: CredentialKind::ElectronicCode, holder: beneficiary };
                 Ok($name(Spend {
                     beneficiary,

@@ -1,7 +1,7 @@
 //! The traits and macros that convert between the ledger's values and the fields of messages.
 //!
-//! A verb, an event or a group of settings has the same fields in a message as in the ledger. So one line
-//! with their names converts it, and the type of each field selects its [`Read`] and [`Write`]:
+//! A transaction type, an event or a group of settings has the same fields in a message as in the ledger. So
+//! one line with the field names converts it, and the type of each field selects its [`Read`] and [`Write`]:
 //!
 //! ```text
 //! conversions! { SetRetired { person, retired } }
@@ -106,7 +106,7 @@ impl Write<String> for Option<ApplicationId> {
     }
 }
 
-/// Values that messages have as they are, or in a wider type.
+/// Converts numbers and booleans, which have the same or a wider type in messages.
 macro_rules! numbers {
     ($($kind:ty, $wide:ty, $problem:literal;)*) => {$(
         impl Read<$wide> for $kind {
@@ -254,7 +254,7 @@ macro_rules! conversions {
 }
 pub(super) use conversions;
 
-/// Converts structs that only nodes write, in that direction.
+/// Converts structs from the ledger to messages only, because clients never send them.
 macro_rules! write_conversions {
     ($($kind:ident { $($field:ident),* $(,)? })*) => {$(
         impl $crate::convert::Write<pb::$kind> for $kind {

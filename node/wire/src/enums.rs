@@ -72,7 +72,7 @@ enum_conversions! {
     read_decline_reason, write_decline_reason: DeclineReason { BalanceExceeded, BelowFloor, AccountUnknown, AccountBlocked, Other }
 }
 
-// Only nodes write these enums, and clients read them.
+// Clients never send these enums, but parse them in responses.
 enum_conversions! {
     read_use, write_use: Use { Institution, Pharmacy, ResidentPremium, CarePremium, Other }
 }

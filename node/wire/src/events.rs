@@ -32,7 +32,7 @@ pub(super) fn random_events(source: &mut crate::tests::values::RandomSource) -> 
     events
 }
 
-/// Writes the only event that has another form in messages.
+/// Writes `Settled`, the only event whose message has different fields than in the ledger.
 fn settled(event: &Event) -> pb::Settled {
     let Event::Settled { payment, hold, premium, own, legs, cash, skipped, own_skipped } = event else {
         unreachable!("only settlements come here")

@@ -1,5 +1,5 @@
-//! Reads and writes the invoice of a payment. Messages have its fields as plain fields of their own, with the
-//! same names.
+//! Reads and writes the invoice of a payment. In messages, its fields are flattened into the outer message
+//! under the same names.
 
 mod books;
 
@@ -21,7 +21,7 @@ fn read_field<T: Read<M>, M>(name: &str, message: &M) -> Result<T, BadField> {
     T::read(message).map_err(|error| error.within(name))
 }
 
-/// An invoice without any field is none.
+/// Returns none if no field of the invoice is set.
 fn non_empty(invoice: Invoice) -> Option<Box<Invoice>> {
     (invoice != Invoice::default()).then(|| Box::new(invoice))
 }

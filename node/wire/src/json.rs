@@ -16,8 +16,8 @@ pub static POOL: LazyLock<DescriptorPool> = LazyLock::new(|| {
     DescriptorPool::decode(proto::DESCRIPTORS).expect("the descriptors are made with the binary")
 });
 
-/// Writes a message as a JSON value. Numbers of 64 bits become strings. `short` leaves out fields that
-/// have their default.
+/// Writes a message as a JSON value. 64-bit numbers become strings. `skip_defaults` omits fields that have
+/// their default value.
 pub fn write(message: &DynamicMessage, skip_defaults: bool) -> Value {
     let options = SerializeOptions::new()
         .use_proto_field_name(true)
@@ -28,7 +28,7 @@ pub fn write(message: &DynamicMessage, skip_defaults: bool) -> Value {
         .expect("every well-formed message has a proto3 JSON form")
 }
 
-/// The problem of a JSON text.
+/// The reason why a JSON text is not a valid message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Malformed {
     /// The field, such as `settle.amount`. Empty if the whole text is not JSON.
@@ -69,7 +69,7 @@ impl JsonCodec {
             .map_err(|error| Malformed { field: String::new(), problem: error.to_string() })
     }
 
-    /// Reads a message that somebody has sent. Its lists are limited as in [`proto::counted`].
+    /// Reads a message from an untrusted client. Its lists are limited as in [`proto::counted`].
     ///
     /// # Errors
     /// The field and its problem.
@@ -149,7 +149,7 @@ impl JsonCodec {
         Malformed { field, problem }
     }
 
-    /// Says what a field may have, if its value is of another kind.
+    /// Explains which values a field accepts, if the parser's error is about a wrong value or type.
     fn explain(&self, path: &str, text: &str) -> Option<String> {
         let (parent, name) = path.rsplit_once('.').unwrap_or(("", path));
         let name = name.split('[').next().unwrap_or(name);
@@ -173,7 +173,8 @@ impl JsonCodec {
             }
             _ if !text.starts_with("invalid type") => return None,
             Kind::String if !given.is_empty() => {
-                // A number has lost the zeros that an amount needs.
+                // The parser has dropped the number's trailing zeros. Restore the two decimals that an amount
+                // needs.
                 let zeros = match given.split_once('.') {
                     Some((_, decimals)) if decimals.len() == 1 => "0",
                     None if name == "amount" && given.parse::<u64>().is_ok() => ".00",
@@ -217,8 +218,8 @@ fn validate(text: &str, lists: Lists) -> Option<Malformed> {
     let mut path = Vec::new();
     let mut problem = None;
     let fields = Validator { path: &mut path, problem: &mut problem, limit_lists };
-    // This fails at a problem, or if the text is not JSON. The reader that comes next reports the
-    // latter.
+    // The error is ignored: a duplicate field or overlong list is recorded in `problem`, and the parser
+    // reports invalid JSON later.
     fields.deserialize(&mut serde_json::Deserializer::from_str(text)).ok();
     problem.map(|problem| Malformed { field: path.join("."), problem })
 }
@@ -325,7 +326,7 @@ pub fn nearest<'a>(given: &str, names: impl IntoIterator<Item = &'a str>) -> Opt
     names
         .into_iter()
         .map(|name| {
-            // "hearbeat" without its table should still find "raft.heartbeat".
+            // "hearbeat" without its section prefix should still find "raft.heartbeat".
             let of_full_name = strsim::jaro_winkler(given, name);
             let of_last_part = if given.contains('.') {
                 0.0

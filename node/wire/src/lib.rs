@@ -1,8 +1,8 @@
 //! Converts between the messages of the API and the types of the ledger. No other module does this.
 //!
-//! The API and the ledger describe the same things in different ways. A message has texts and optional
-//! parts, so that clients in any language can write it. The ledger has types whose values are always
-//! valid, so that a rule never meets a wrong one:
+//! The API and the ledger describe the same things in different ways. A message has strings and optional
+//! fields, so that clients in any language can write it. The ledger has types whose values are always valid,
+//! so that a rule never sees an invalid value:
 //!
 //! ```text
 //! message                                     ledger
@@ -11,23 +11,23 @@
 //!          … }                                               … })
 //! ```
 //!
-//! The two also change at different times. Clients of all ages use the API, and the log keeps the
-//! ledger's types for ever. Between them, this module is the only place that a change must cross.
+//! The two also evolve separately. Old and new clients use the API, and the log keeps the ledger's types for
+//! ever. This module is the only link between them.
 //!
 //! # From clients to the ledger
 //!
-//! A message may be malformed. Then the conversion fails with a [`BadField`], and the request never
-//! enters the log. The error names the field by its path, and the problem as the end of a sentence:
-//! `transactions[3].settle.amount is missing`. It never repeats the value, which could be somebody's
-//! identity number.
+//! A message may be malformed. Then the conversion fails with a [`BadField`], and the request never enters
+//! the log. The error names the field by its path, and the problem as the end of a sentence:
+//! `transactions[3].settle.amount is missing`. It never repeats the value, which could be somebody's identity
+//! number.
 //!
-//! Each value has only one valid form. `"98.60"` is an amount, and `"98.6"` is not. So a request that
-//! is sent again has the same meaning and the same bytes.
+//! Each value has only one valid form. `"98.60"` is an amount, and `"98.6"` is not. So a request that is sent
+//! again has the same meaning and the same bytes.
 //!
 //! # From the ledger to clients
 //!
-//! These conversions always succeed. They use `match` without a `_` arm, so the compiler names the
-//! missing conversion when the ledger gets a new verb, event or refusal.
+//! These conversions always succeed. They use `match` without a `_` arm, so the compiler names the missing
+//! conversion when the ledger gets a new transaction type, event or refusal.
 //!
 //! # Where to read on
 //!
@@ -141,7 +141,7 @@ pub fn transaction_from_proto(transaction: &pb::Transaction) -> Result<Transacti
     })
 }
 
-/// Readers for the values of queries, which name the field in errors.
+/// Defines parsers for the fields of queries. Their errors name the field.
 macro_rules! field_readers {
     ($($name:ident, $read:ident: $kind:ident;)*) => {$(
         #[doc = concat!("A `", stringify!($kind), "`, of a field.")]
@@ -206,7 +206,7 @@ pub fn reference_from_proto(field: &str, reference: &str) -> Result<Reference, B
     in_field(field, text::parse_reference(reference))?.ok_or_else(|| BadField::new(field, "is empty"))
 }
 
-/// Reads a sender, as an export has it.
+/// Reads a sender from an exported record.
 pub fn sender_from_proto(sender: &pb::Sender) -> Result<Sender, BadField> {
     Ok(Sender {
         name: reference_from_proto("name", &sender.name)?,

@@ -16,7 +16,7 @@ use ledger::{
     Position, Province, Reference, RefundId, RelationId, RequestId,
 };
 
-/// The problem of a text, as the end of a sentence that begins with the field.
+/// Why a text is invalid, worded to follow the name of the field: "is empty".
 pub type Problem = &'static str;
 
 /// The value of each hexadecimal digit. 0xff for other bytes.
@@ -280,7 +280,8 @@ pub fn parse_reference(text: &str) -> Result<Option<Reference>, Problem> {
     if text.is_empty() {
         return Ok(None);
     }
-    // Up to 0.5.0, the advice was to put a letter in front. That is enough if the check digit rules an identity number out.
+    // Up to 0.5.0, clients were advised to prefix such numbers with a letter. That is accepted if the check
+    // digit shows that it is not an identity number.
     let after_letter = text.strip_prefix(|first: char| first.is_ascii_alphabetic());
     let is_marked = after_letter.is_some_and(|number| number.len() == 18 && !is_identity_number(number));
     if proto::reference::resembles_identity_number(text) && !is_marked {
@@ -315,7 +316,7 @@ fn is_identity_number(text: &str) -> bool {
     sum % 11 == 1
 }
 
-/// Writes the office of an area that was merged into a pool, and nothing for any other.
+/// Writes `office`, an area that was merged into the pooling area `pool`. Empty if the two are the same.
 pub fn format_office(office: Area, pool: Area) -> String {
     if office == pool { String::new() } else { format_area(office) }
 }

@@ -1,19 +1,19 @@
-//! The verbs of the API and their fields, as the descriptors have them.
+//! The transaction types of the API and their fields, read from the protobuf descriptors.
 
 use crate::json::POOL;
 use prost_reflect::{EnumDescriptor, FieldDescriptor, Kind, MessageDescriptor};
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
-// The comments of the API say these things in fixed words. Tests compare them with what nodes accept.
+// Fixed phrases in the API's comments that mark these properties. Tests check them against what nodes accept.
 const AMOUNT_MARK: &str = "in yuan";
 const INTERNAL_MARK: &str = "Sent by the cluster itself";
 const DEPRECATED_MARK: &str = "Deprecated:";
 
-/// The verbs that clients may send, sorted by name.
+/// The transaction types that clients may send, sorted by name.
 pub static TRANSACTION_TYPES: LazyLock<Vec<TransactionType>> = LazyLock::new(read_transaction_types);
 
-/// A verb of the API.
+/// A transaction type of the API.
 #[derive(Debug)]
 pub struct TransactionType {
     /// Its name in the API: `set_quota`.
@@ -30,10 +30,10 @@ pub struct TransactionType {
     pub fields: Vec<Field>,
 }
 
-/// A field of a verb, or of a message inside it.
+/// A field of a transaction type, or of a message inside it.
 #[derive(Debug)]
 pub struct Field {
-    /// The names that lead to it from the verb: `direct`, `month_max`.
+    /// The field names that lead to it from the transaction's message: `direct`, `month_max`.
     pub path: Vec<String>,
     /// Its name as a flag, without the leading hyphens: `direct-month-max`.
     pub flag: String,
@@ -62,7 +62,7 @@ pub enum Form {
     Bool,
     /// One of these.
     Enum(Vec<Choice>),
-    /// A message that means something even if it is empty, such as `never`. Its own fields follow it.
+    /// A message whose mere presence has a meaning, such as `never`. Its own fields follow it in the list.
     Presence,
 }
 
@@ -128,7 +128,7 @@ fn read_fields(message: &MessageDescriptor, outer: &[String], comments: &Comment
             Kind::Message(inner) if inner.full_name() == "google.protobuf.Timestamp" => Some(Form::Time),
             Kind::Message(inner) => {
                 inner_fields = read_fields(&inner, &path, comments);
-                // An enum and a oneof need a value.
+                // A message with an enum or a oneof is not valid when empty, so it gets no flag of its own.
                 let needs_value =
                     |field: &Field| matches!(field.form, Form::Enum(_)) || field.oneof.is_some();
                 (!inner_fields.iter().any(needs_value)).then_some(Form::Presence)

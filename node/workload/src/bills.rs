@@ -1,4 +1,5 @@
-//! Bills as their issuers see them. An issuer numbers its revisions itself, so none of them waits for an answer.
+//! Generates revisions of bills as an institution does. It numbers the revisions itself, so it never has to
+//! wait for an answer.
 
 use crate::sample::remember;
 use crate::{Request, yuan};
@@ -41,7 +42,7 @@ struct Change {
     after: Revision,
 }
 
-/// The bills that can be revised. A method returns none if there is no bill for it.
+/// The bills that can be revised. A method returns none if no bill is suitable.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Bills {
     /// The last revisions of bills that are not cancelled.

@@ -1,8 +1,8 @@
-//! A small country for workloads: its areas, hospitals and families, and their requests.
+//! Test data for workloads: a small simulated country with areas, hospitals and families, and their requests.
 //!
-//! Functions such as [`settle`] write one request each. [`Plan`] generates the families, and [`Traffic`]
-//! their random requests. `gongji bench`, `gongji demo`, the simulation, the chaos test and the storage
-//! tests share them. Everything follows from a seed. Nothing is sent from here, and no clock is read.
+//! Functions such as [`settle`] build one request each. [`Plan`] generates the families, and [`Traffic`]
+//! their random requests. `gongji bench`, `gongji demo`, the simulation, the chaos test and the storage tests
+//! share them. Everything is derived from a seed. Nothing is sent from here, and no clock is read.
 
 mod bills;
 mod sample;
@@ -21,13 +21,13 @@ use std::time::{SystemTime, UNIX_EPOCH};
 /// A call and its caller, without a request id.
 pub type Request = (Caller, Call);
 
-/// The transaction of a request, with an id of the SDK.
+/// Turns a request into a transaction, with a fresh request id from the SDK.
 pub fn transaction(request: Request) -> v1::Transaction {
     let mut text = uuid::Uuid::encode_buffer();
     with_id(request, RequestId::fresh().uuid().hyphenated().encode_lower(&mut text).to_owned())
 }
 
-/// The transaction of a request, with an id that follows from a time and a number.
+/// Turns a request into a transaction, with a request id derived from a time and a number.
 pub fn numbered_transaction(request: Request, now: SystemTime, number: u64) -> v1::Transaction {
     let since_epoch = now.duration_since(UNIX_EPOCH).unwrap_or_default();
     let mut counter_bytes = [0; 10];
@@ -57,7 +57,8 @@ pub fn area_of(institution: &str) -> &str {
     institution.get(1..7).unwrap_or_default()
 }
 
-/// Begins a ledger with these areas and their provinces. A cluster of nodes begins by itself.
+/// The requests that initialise a ledger with these areas and their provinces. A real cluster sends its
+/// genesis itself.
 pub fn begin(genesis: v1::Genesis, areas: &[&str], opening: SystemTime) -> Vec<Request> {
     let mut requests = vec![(Caller::National, Call::Genesis(genesis))];
     for area in areas {
@@ -86,8 +87,8 @@ pub fn register(area: &str) -> Vec<Request> {
     [(Caller::National, registered)].into_iter().chain(institutions).collect()
 }
 
-/// Lets the ledger keep the accounts of a province. It is refused with `EFFECTIVE_IN_PAST` if the province has chosen
-/// before, and below the rule level that demands a choice.
+/// Makes the ledger keep the accounts of a province. It is refused with `EFFECTIVE_IN_PAST` if the province
+/// has already chosen where to keep them, or if the rule level does not require a choice yet.
 pub fn keep_in_ledger(province: &str) -> Request {
     choose_keeping(province, false)
 }
@@ -152,7 +153,7 @@ pub fn credit(person: &str, area: &str, fen: u64, now: SystemTime) -> Request {
     (Caller::agency(area), Call::CreditAccount(v1::CreditAccount { person, amount, period }))
 }
 
-/// An institution takes a personal share.
+/// An institution settles the patient's out-of-pocket share of a bill.
 pub fn settle(beneficiary: &str, institution: &str, fen: u64) -> Request {
     let caller = Caller::institution(institution);
     let amount = yuan(fen).to_string();
@@ -194,7 +195,7 @@ fn enrol_without_credit(person: &str, insurance: Insurance, area: &str) -> Vec<R
     ]
 }
 
-/// One of two people proposes that the donor helps the beneficiary.
+/// The person `by`, either the donor or the beneficiary, proposes a relation between them.
 pub fn propose(by: &str, donor: &str, beneficiary: &str) -> Request {
     let donor = donor.into();
     let beneficiary = beneficiary.into();
@@ -203,12 +204,12 @@ pub fn propose(by: &str, donor: &str, beneficiary: &str) -> Request {
     (Caller::person(by), Call::ProposeRelation(call))
 }
 
-/// The other one accepts.
+/// The person `by` accepts a proposed relation.
 pub fn accept(by: &str, relation: &str) -> Request {
     (Caller::person(by), Call::AcceptRelation(v1::AcceptRelation { relation: relation.into() }))
 }
 
-/// Either of them ends the relation.
+/// The person `by`, either the donor or the beneficiary, ends a relation.
 pub fn release(by: &str, relation: &str) -> Request {
     (Caller::person(by), Call::ReleaseRelation(v1::ReleaseRelation { relation: relation.into() }))
 }
@@ -244,17 +245,18 @@ pub struct Family {
 }
 
 impl Family {
-    /// Enrols both.
+    /// Enrols the donor and the beneficiary, and credits their accounts.
     pub fn enrol(&self, fen: u64, now: SystemTime) -> Vec<Request> {
         self.enrol_beside(&[], fen, now)
     }
 
-    /// Enrols both, where the provinces hold the accounts.
+    /// Enrols the donor and the beneficiary without credits, for externally held accounts.
     pub fn enrol_without_credit(&self) -> Vec<Request> {
         self.enrol_beside(&[self.donor_area, self.area], 0, UNIX_EPOCH)
     }
 
-    /// Enrols both. An account gets money, unless it is in one of the areas with externally held accounts.
+    /// Enrols the donor and the beneficiary. Their accounts are credited, except in `external_areas`, where
+    /// accounts are externally held.
     pub fn enrol_beside(&self, external_areas: &[&str], fen: u64, now: SystemTime) -> Vec<Request> {
         let enrol_in = |person: &str, insurance, area: &str| {
             if external_areas.contains(&area) {
@@ -267,7 +269,7 @@ impl Family {
         [donor, enrol_in(&self.beneficiary, self.insurance, self.area)].concat()
     }
 
-    /// The donor's agency funds quota from its own book, in which the freeze has this name.
+    /// The donor's agency funds quota from its own book. `reference` identifies the freeze in that book.
     pub fn fund_quota(&self, fen: u64, reference: String) -> Request {
         let relation = self.relation.clone();
         let call = v1::FundQuota { relation, amount: yuan(fen).to_string(), reference, ..Default::default() };
@@ -279,18 +281,18 @@ impl Family {
         propose(&self.donor, &self.donor, &self.beneficiary)
     }
 
-    /// The beneficiary accepts it, and the donor sets the quota.
+    /// The beneficiary accepts the relation, and the donor sets the quota.
     pub fn accept(&self, fen: u64) -> [Request; 2] {
         [accept(&self.beneficiary, &self.relation), set_quota(&self.donor, &self.relation, fen, None)]
     }
 
-    /// The beneficiary accepts it, and the donor's agency funds the quota.
+    /// The beneficiary accepts the relation, and the donor's agency funds the quota.
     pub fn accept_and_fund(&self, fen: u64) -> [Request; 2] {
         [accept(&self.beneficiary, &self.relation), self.fund_quota(fen, format!("F{}", self.relation))]
     }
 }
 
-/// The families of a country.
+/// The parameters from which families are generated.
 #[derive(Clone, Debug)]
 pub struct Plan {
     /// The areas, by their six-digit codes.
@@ -302,7 +304,7 @@ pub struct Plan {
     pub quota: u64,
     /// The share of beneficiaries who also have an account.
     pub account_ratio: f64,
-    /// Persons and their areas follow from it.
+    /// The seed from which persons and their areas are derived.
     pub seed: u64,
 }
 

@@ -3,10 +3,10 @@
 use rand::RngExt;
 use rand::rngs::SmallRng;
 
-/// Payments that are remembered for refunds, and bills for revisions.
+/// The maximum size of a sample of payments to refund, or of bills to revise.
 const MAX_PAYMENTS: usize = 1_000;
 
-/// Adds an item. Once there are enough, it replaces a random one.
+/// Adds an item to a sample. If the sample is full, the item replaces a random one.
 pub(crate) fn remember<T>(items: &mut Vec<T>, item: T, rng: &mut SmallRng) {
     if items.len() < MAX_PAYMENTS {
         items.push(item);

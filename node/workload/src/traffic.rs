@@ -31,27 +31,27 @@ pub enum Kind {
     RepeatedRevision,
     /// A province funds quota from an account that it holds.
     FundQuota,
-    /// A personal share is paid.
+    /// A patient's out-of-pocket share is paid.
     Settle,
     /// A settlement is undone, in part or whole.
     Refund,
     /// The money for a payment is set aside.
     Hold,
-    /// That payment is made, or given up.
+    /// A hold is confirmed or voided.
     Confirm,
     /// The premium of the next year is paid.
     PayPremium,
     /// An account gets money.
     Credit,
-    /// Somebody wants to help a person, mostly one of another family.
+    /// A donor proposes a relation, mostly to a person of another family.
     Propose,
     Accept,
     Release,
     SetQuota,
     ReduceQuota,
-    /// A quota is accepted that had to be offered first.
+    /// A beneficiary accepts an offer of quota.
     AcceptOffer,
-    /// A beneficiary forgets the order of the donors.
+    /// A beneficiary clears the priority order of the donors.
     SetPriority,
 }
 
@@ -98,7 +98,7 @@ struct Offer {
     relation: String,
 }
 
-/// The thing that a request creates if it is done, as far as later requests need it.
+/// The record that a request creates if it succeeds, with the data that later requests need.
 #[derive(Clone, Debug)]
 pub enum Creation {
     Payment { refunder: Caller, fen: u64 },
@@ -126,10 +126,10 @@ impl Creation {
     }
 }
 
-/// New relations, holds and offers that are remembered.
+/// The maximum number of new relations, of holds and of offers that are remembered.
 const MAX_RECENT: usize = 16;
 
-/// Random requests that follow from a seed, and from what earlier ones have created.
+/// Generates random requests from a seed, and from the records that earlier requests have created.
 #[derive(Clone, Debug)]
 pub struct Traffic {
     pub families: Arc<[Family]>,
@@ -157,7 +157,8 @@ impl Traffic {
         }
     }
 
-    /// The next request. If there is nothing to revise, to refund, to confirm or to accept, somebody pays.
+    /// The next request. If there is nothing to revise, refund, confirm or accept, it is a new bill or
+    /// payment.
     pub fn next_request(&mut self, now: SystemTime) -> Request {
         let Traffic { families, rng, profile, payments, bills, new_relations, holds, offers } = self;
         let Mix(weights) = &profile.mix;
@@ -172,7 +173,7 @@ impl Traffic {
         let fen = rng.random_range(1..=profile.max_amount);
 
         match kind {
-            // They have no relation yet.
+            // The family has no relation yet, so propose one first.
             Kind::Accept | Kind::Release | Kind::SetQuota | Kind::ReduceQuota | Kind::FundQuota
                 if relation.is_empty() =>
             {
@@ -223,7 +224,7 @@ impl Traffic {
             Kind::Refund if !payments.is_empty() => {
                 let index = rng.random_range(0..payments.len());
                 let paid = &mut payments[index];
-                // Half of them in part.
+                // Half of the refunds are partial.
                 let fen = if rng.random() { paid.refundable } else { rng.random_range(1..=paid.refundable) };
                 paid.refundable -= fen;
                 let request = refund(paid, fen);
@@ -292,7 +293,8 @@ impl Traffic {
         }
     }
 
-    /// Remembers what a request has created. Its id is the position of the request in the log.
+    /// Remembers the record that a successful request has created. The record's id is the request's position
+    /// in the log.
     pub fn record_done(&mut self, transaction: &v1::Transaction, index: u64, offset: u32) {
         self.record_creation(Creation::of(transaction.clone()), index, offset);
     }
@@ -323,7 +325,8 @@ impl Traffic {
     }
 }
 
-/// The name of a bill or a freeze. The time keeps it apart from those of an earlier run with the same seed.
+/// A reference for a bill or a freeze. It includes the time, so that it differs from those of an earlier run
+/// with the same seed.
 pub fn unique_name(rng: &mut SmallRng, now: SystemTime) -> String {
     let millis = now.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis() as u64;
     format!("{millis:x}{:016x}", rng.random::<u64>())

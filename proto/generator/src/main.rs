@@ -1,4 +1,4 @@
-//! Writes the code that follows from the API, and checks that the committed files are up to date.
+//! Generates code from the API, and checks that the committed files are up to date.
 //!
 //! The files are plain Rust and are committed, so that grep, rustfmt and editors find every method. This
 //! program needs none of them, so it runs even while the other crates do not compile.
@@ -69,11 +69,11 @@ fn the_generated_files_follow_from_the_api() -> Result<(), Box<dyn Error>> {
 
 /// A path in the workspace.
 fn path(name: &str) -> PathBuf {
-    // Copies of the workspace may share this program, so the folder is not compiled in.
+    // Copies of the workspace may share this binary, so the folder is read at run time.
     Path::new(&env::var_os("CARGO_MANIFEST_DIR").expect("cargo runs the test")).join("../..").join(name)
 }
 
-/// Replaces a file that is out of date, missing or unreadable, or fails if that was not asked for.
+/// Rewrites a file that is out of date, missing or unreadable. Panics unless `UPDATE_GOLDENFILES` is set.
 fn update(name: &str, bytes: &[u8]) {
     assert!(env::var_os("UPDATE_GOLDENFILES").is_some(), "{name} is out of date: run scripts/golden.sh");
     fs::write(path(name), bytes).expect("the file is writable");

@@ -18,7 +18,8 @@ struct Lookup {
 }
 
 impl Lookup {
-    /// The id that is asked for comes first in a request, and the header first in an answer.
+    /// Describes a query. Its id is the request's first string field, and its record is the response's first
+    /// field other than `header`.
     fn of(method: MethodDescriptor) -> Lookup {
         let input = method.input();
         let output = method.output();

@@ -1,4 +1,4 @@
-//! The tables that follow from the API: the error catalogue, the lists in requests, and the Chinese names.
+//! Generates tables from the API: the error catalogue, the lists in requests, and the Chinese names.
 
 use prost_reflect::{DescriptorPool, DynamicMessage, Kind, MessageDescriptor, Value};
 use std::error::Error;
@@ -96,7 +96,8 @@ pub fn lists(pool: &DescriptorPool) -> Result<String, Box<dyn Error>> {
     Ok(code)
 }
 
-/// Writes the Chinese names of fields and values as the elements of a Rust array. Each name has one.
+/// Writes the Chinese names of fields and values as the elements of a Rust array. Fails if a name is
+/// translated twice.
 pub fn chinese(pool: &DescriptorPool) -> Result<String, Box<dyn Error>> {
     let extension = |name: &str| pool.get_extension_by_name(name).ok_or(format!("no option {name}"));
     let of_field = extension("gongji.v1.zh")?;

@@ -1,15 +1,16 @@
-//! Generates the code for each verb and each event: the SDK's implementations, and the conversions in
-//! `node/wire`.
+//! Generates the code for each transaction type and each event: the SDK's implementations, and the
+//! conversions in `node/wire`.
 
 use super::{concat_map, message};
 use heck::ToSnakeCase;
 use prost_reflect::{DescriptorPool, MessageDescriptor};
 
-/// The message for a `ProposeRelation` of the ledger that names insurances. More fields in the released message would
-/// break the Rust programs that build it.
+/// The message for a `ProposeRelation` of the ledger that also enrols persons. It is separate because adding
+/// fields to the released message would break the Rust programs that construct it.
 const ENROL_AND_PROPOSE: &str = "EnrolAndPropose";
 
-/// The verbs whose messages have another form than in the ledger. `node/wire/src/calls.rs` converts them.
+/// The transaction types whose messages differ from the ledger's types. `node/wire/src/calls.rs` converts
+/// them.
 const BY_HAND: [&str; 15] = [
     "ProposeRelation",
     ENROL_AND_PROPOSE,
@@ -47,7 +48,7 @@ fn fields(message: &MessageDescriptor) -> Vec<String> {
     names
 }
 
-/// Lets the SDK send each verb.
+/// Generates the SDK's `TransactionType` implementation for each transaction type.
 pub fn sdk(api: &DescriptorPool) -> String {
     let transaction_types = concat_map(variants(api, "Transaction", "call"), |transaction_type| {
         let name = transaction_type.name();
@@ -58,7 +59,7 @@ pub fn sdk(api: &DescriptorPool) -> String {
     format!("use super::{{PbCall, TransactionType, pb}};\n\n{transaction_types}")
 }
 
-/// Converts each verb to the ledger's type and back.
+/// Generates the conversions of each transaction type to the ledger's type and back.
 pub fn calls(api: &DescriptorPool) -> String {
     let transaction_types = variants(api, "Transaction", "call");
     let names = || transaction_types.iter().map(MessageDescriptor::name);
@@ -136,7 +137,7 @@ pub fn events(api: &DescriptorPool) -> String {
     )
 }
 
-/// Reads and writes the fields of an invoice, in each message that has a bill.
+/// Generates the code that reads and writes the invoice fields of each message that has a bill.
 pub fn books(api: &DescriptorPool) -> String {
     let option = api.get_extension_by_name("gongji.v1.books").expect("the option books");
     let settle = message(api, "Settle");

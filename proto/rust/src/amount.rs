@@ -1,9 +1,9 @@
 //! The form of amounts in the API: yuan with exactly two decimals, such as `98.60`. Programs count whole fen.
 //!
-//! Each amount has one way to be written, so equal amounts have equal bytes in a signed message. Readers of what
-//! people and hospitals' programs write accept more forms, and have parsers of their own.
+//! Each amount has exactly one form, so equal amounts have equal bytes in a signed message. Input from people
+//! and from hospital systems may have other forms, and has its own parsers.
 
-/// The most digits before the point. The fen of such a sum fit into 128 bits.
+/// The maximum number of digits before the point, so that the value in fen fits into 128 bits.
 const MAX_YUAN_DIGITS: usize = 36;
 
 /// The reason why a text is not an amount.

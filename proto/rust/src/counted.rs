@@ -15,7 +15,7 @@ use tonic_prost::ProstCodec;
 
 /// The most transactions in one message.
 pub const BATCH_MAX: usize = 8_190;
-/// The most transactions in a message that is not bulk work.
+/// The maximum number of transactions in a message that does not count as a bulk request.
 pub const SHORT_MAX: usize = 64;
 /// The most elements in any other list of a request.
 pub const LIST_MAX: usize = 1_000;

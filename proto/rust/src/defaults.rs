@@ -42,7 +42,7 @@ pub fn fill(transaction: &mut pb::Transaction) {
         Some(Call::BookCredit(payload)) if payload.kind == 0 => {
             payload.set_kind(pb::CreditKind::Contribution)
         }
-        // The default stays out, so that the bytes are those of every rule level.
+        // Clear the default table, so that the canonical bytes are the same at every rule level.
         Some(Call::ReportExport(payload)) if payload.table() == pb::ExportTable::Persons => {
             payload.set_table(pb::ExportTable::Unspecified);
         }

@@ -38,7 +38,7 @@ pub struct EncodedResults {
 /// [`v1::SubmitStreamRequest`] with encoded transactions.
 #[derive(Clone, PartialEq, Message)]
 pub struct EncodedStreamBatch {
-    /// The number that the answer repeats.
+    /// The batch's sequence number, which the response echoes.
     #[prost(uint64, tag = "1")]
     pub sequence: u64,
     /// The transactions.
@@ -60,7 +60,8 @@ pub struct EncodedStreamResults {
     pub results: Vec<Bytes>,
 }
 
-/// Lets these messages stand for those of the API: in the generated server, and in the limits of their lists.
+/// Gives these messages the names of their API counterparts, for the generated server and for the limits on
+/// lists.
 macro_rules! stand_for {
     ($($encoded:ident $message:ident,)*) => {$(
         use $encoded as $message;

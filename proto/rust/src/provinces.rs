@@ -23,7 +23,7 @@ pub struct Province {
     pub name: &'static str,
     /// Its name in Chinese.
     pub zh: &'static str,
-    /// True if its in-province scope has all eight kinds of relatives.
+    /// True if it allows mutual aid among all eight kinds of relatives within the province.
     pub has_wide_scope: bool,
     /// One of its pooling areas, by six digits.
     pub area: &'static str,

@@ -1,6 +1,7 @@
-//! References and numbers of bills, which must not bring an identity number into the ledger.
+//! Checks that keep identity numbers out of the references and bill numbers in the ledger.
 
-/// Begins a text that stands for another one: the first 32 hexadecimal digits of its SHA-256 follow.
+/// The prefix of a hashed reference. It is followed by the first 32 hexadecimal digits of the original text's
+/// SHA-256.
 pub const HASH_PREFIX: &str = "sha256:";
 
 /// True if a text must be sent as its hash, because it has 17 digits and a digit or X, with a province and a date of birth.

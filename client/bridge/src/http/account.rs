@@ -18,14 +18,14 @@ pub struct Application {
     pub lapses_ms: u64,
 }
 
-/// The way in which a person has lost an id.
+/// The reason why an id no longer belongs to a person.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Parting {
     WrongNumber,
     UndoneJoin,
 }
 
-/// An id that has led to a person, and may now lead to somebody else.
+/// An id that a person has lost, and that may now belong to somebody else.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FreedId {
     pub id: String,
@@ -44,7 +44,8 @@ pub struct LedgerAccount {
     /// The open applications, oldest first. Only the first one is ever answered, so that all bridges agree on the
     /// amount that may be frozen.
     pub applications: Vec<Application>,
-    /// The index at which money last came free, until the ledger has answered a debit. Retained money comes free again.
+    /// The index at which money last became available for a debit. Cleared when the ledger answers the debit,
+    /// and set again when a retention ends.
     pub freed_index: Option<u64>,
     /// True while the ledger pays nothing from the account's quotas.
     pub is_uncovered: bool,
@@ -85,7 +86,7 @@ impl Target {
 }
 
 impl LedgerAccount {
-    /// Takes a row of the list of an index.
+    /// Converts a row of the ledger's account list, which was read at `index`.
     pub fn listed(row: &BookAccount, index: u64) -> Result<LedgerAccount> {
         let mut applications = Vec::new();
         for open in &row.applications {
@@ -161,7 +162,7 @@ impl LedgerAccount {
         Some(self.applications.remove(place))
     }
 
-    /// Takes over the account of an id that now leads to this person.
+    /// Merges in the account of `former_id`, which has become an alias of this person.
     pub fn absorb(&mut self, person: &str, former_id: &str, former: LedgerAccount) {
         self.total += former.total;
         self.spent += former.spent;

@@ -22,11 +22,12 @@ struct Sums {
     accounts: u64,
     added: i64,
     taken: i64,
-    /// True if the operator must see them before `--adjust-balances` counts.
+    /// True if some changes have not been shown to the operator yet. `--adjust-balances` is then ignored.
     has_unseen: bool,
 }
 
-/// Fails with the sums, unless no balance changes or the operator agrees. `has_begun` is false at a book's first take-over.
+/// Fails with the totals, unless no balance changes or the operator has agreed. `has_begun` is false at a
+/// book's first take-over.
 pub async fn ensure_agreed(
     bridge: &Bridge,
     store: &mut Store,
@@ -74,7 +75,7 @@ async fn add_up(bridge: &Bridge, store: &mut Store, has_begun: bool) -> Result<S
                 Err(_) => (spent, !has_begun && spent < 0),
                 Ok(reported) => (spent - reported.figures.spent, reported.figures.is_new()),
             };
-            // A refund that waits may have brought the sum back to zero.
+            // The total may be zero only because of a refund that is not booked yet.
             let has_past =
                 store.tables()?.targets(&owner.ids[0], 1)?.iter().any(|next| next.spent_before() != 0);
             let changes = unbooked != 0 || is_new && has_past;
@@ -84,7 +85,8 @@ async fn add_up(bridge: &Bridge, store: &mut Store, has_begun: bool) -> Result<S
                 sums.added += (-unbooked).max(0);
                 sums.taken += unbooked.max(0);
                 let is_seen = store.state.has_just_shown && record.adjustment == shown;
-                // A first take-over only adds to new accounts. All else may have been booked in a former account.
+                // Only additions to new accounts in a first take-over need no preview. Any other amount may
+                // already be booked in a former account.
                 sums.has_unseen |= is_new && (has_begun || unbooked > 0) && !is_seen;
             }
             if record.adjustment != shown {
@@ -96,7 +98,8 @@ async fn add_up(bridge: &Bridge, store: &mut Store, has_begun: bool) -> Result<S
     Ok(sums)
 }
 
-/// Lets the accounts without a version be booked, whatever the book has shown before.
+/// Approves the shown adjustments, and forgets the versions seen so far, so that accounts without a version
+/// can be booked.
 fn approve_shown(store: &mut Store) -> Result<()> {
     let mut scan = Scan::default();
     while let Some(page) = scan.next(store)? {

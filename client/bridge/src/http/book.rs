@@ -22,7 +22,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio_rustls::TlsConnector;
 
-/// The limit of an answer.
+/// The maximum size of a response body.
 const MAX_ANSWER_BYTES: usize = 64 << 10;
 /// The limit of a figure in an answer. Sums of such figures cannot overflow.
 const MAX_FEN: u64 = 1 << 56;
@@ -30,7 +30,7 @@ const MAX_FEN: u64 = 1 << 56;
 pub const MAX_VERSION_LENGTH: usize = 160;
 /// The length of the longest reference.
 pub const MAX_REFERENCE_LENGTH: usize = 64;
-/// The header with the donor's area. It is no field, because a book may reject those that it does not know.
+/// The header with the donor's area. It is not in the JSON body, because a book may reject unknown fields.
 pub const AREA_HEADER: &str = "Gongji-Area";
 /// The time after which an idle connection is closed. Most servers wait longer, so a call is never sent over a connection
 /// that the server is just closing.
@@ -55,7 +55,8 @@ pub struct Call {
 }
 
 impl Call {
-    /// A call that the book refuses, and so answers with the account as it is.
+    /// A read-only call: its expected version never matches, so the book refuses it and reports the account
+    /// unchanged.
     pub fn read(person: &str) -> Call {
         Call {
             action: Action::Freeze,
@@ -83,7 +84,8 @@ pub struct Figures {
 }
 
 impl Figures {
-    /// True if two answers may be about one account. Without its name, only different figures tell two apart.
+    /// True if two answers may describe the same account. Compares `account_id` if both have it, and
+    /// otherwise the figures.
     pub fn may_be_same(&self, other: &Figures) -> bool {
         match (&self.account_id, &other.account_id) {
             (Some(own), Some(other)) => own == other,
@@ -116,7 +118,8 @@ impl Figures {
         self.has_money() || !self.version.is_empty()
     }
 
-    /// True if the account knows of no past: it is new, or a restore has lost all its calls.
+    /// True if the account has no version and has spent nothing: it is new, or a restore has lost all its
+    /// calls.
     pub fn is_new(&self) -> bool {
         self.version.is_empty() && self.spent == 0
     }
@@ -200,7 +203,8 @@ impl Answer {
     }
 }
 
-/// The error for an answer without a result. It names the fields that look like a program's, and no value.
+/// The error for an answer without `result`. It lists the field names that look like identifiers, and never a
+/// value.
 fn missing_result(body: &[u8]) -> Message {
     let Ok(Value::Object(fields)) = serde_json::from_slice(body) else {
         return message!("the answer is not JSON with a `result`");

@@ -1,9 +1,10 @@
-//! Brings one account of the book to what the ledger says, and answers its application.
+//! Updates one account in the book to match the ledger, and funds or declines its first open application.
 //!
-//! Every call is chosen by the difference between the book's figures and a [`Target`]. Usually that difference is one
-//! posting, and the call has the posting's reference. After a restore on either side, it is whatever was lost.
+//! Every call is chosen by the difference between the book's figures and a [`Target`]. Usually that
+//! difference is one posting, and the call has the posting's reference. After a restore on either side, it is
+//! whatever was lost.
 //!
-//! Four rules make this safe, however many bridges run, and whatever becomes of a call:
+//! Four rules make this safe, however many bridges run, and even if calls are lost or repeated:
 //!
 //! 1. A call takes effect only on the [`Version`] from which it was computed.
 //! 2. No account is moved to a target before the position of its version.
@@ -38,19 +39,21 @@ pub struct Job {
     pub account: LedgerAccount,
     /// The oldest targets that are not reached, in their order.
     pub targets: Vec<Target>,
-    /// The target at the end of the feed. None if further targets lie before it.
+    /// The target at the end of the feed. None if more targets are queued than `targets` holds.
     pub latest: Option<Target>,
     /// The book's last answer. It saves a read, because a call that is based on an old version does no harm.
     pub reported: Option<Reported>,
     /// True if the account must be read in any case.
     pub must_read: bool,
-    /// True if the account has had a version for so long that no restore of the book should take it away.
+    /// True if the account got its first version so long ago that a restore of the book should not lose it.
     pub is_established: bool,
-    /// True if an operator has agreed that a new account takes the person's past payments.
+    /// True if an operator has agreed to charge the person's past payments to a new account.
     pub may_adjust: bool,
-    /// The area of the first open application. After a merger, its office comes first.
+    /// The area of the first open application. If an office was merged into that area, the office's code
+    /// comes first.
     pub areas: Vec<String>,
-    /// The same for a quota that was funded without an application, until the book has frozen it.
+    /// Like `areas`, but for a quota that was funded without an application. Empty once the book has frozen
+    /// that quota.
     pub unchecked_in: Vec<String>,
     pub applications: Applications,
     /// The time by the ledger's clock.
@@ -60,7 +63,7 @@ pub struct Job {
 /// The result of a job.
 #[derive(Clone, Debug, Default)]
 pub struct Report {
-    /// The targets up to here are done with.
+    /// The position up to which all targets are finished.
     pub reached: Option<Position>,
     /// The book's last answer.
     pub reported: Option<Reported>,
@@ -111,7 +114,7 @@ pub async fn book(parties: &impl Parties, job: &Job) -> Report {
     let mut booking = Booking { parties, job, report: Report::default() };
     let person = &job.owner.ids[0];
     let mut is_ledger_done = true;
-    // The debit needs no answer of the book, and makes a quota that has ended stop counting against it.
+    // Debit first: it does not depend on the book, and the book then need not cover quotas that have ended.
     if let Some(since) = job.account.freed_index {
         let debit = LedgerRequest::Debit { person: person.clone(), since: since.cast_signed() };
         booking.report.has_debited = parties.request(debit).await;
@@ -153,7 +156,8 @@ pub async fn book(parties: &impl Parties, job: &Job) -> Report {
 }
 
 impl<P: Parties> Booking<'_, P> {
-    /// The book's last answer, unless a decision of this job could rest on it without a further call.
+    /// The book's cached answer. None if the job must read afresh, because it could act on a stale answer
+    /// without another call.
     fn remembered(&self) -> Option<Reported> {
         let Job { owner, account, reported, must_read, .. } = self.job;
         let reported = reported.as_ref()?;
@@ -247,15 +251,17 @@ impl<P: Parties> Booking<'_, P> {
         Err(Obstacle::Delayed)
     }
 
-    /// Gives an account a version, and moves no money. If its version was emptied twice with equal figures, the book already
-    /// has the reference of its correction. The next one follows from this version, and is new.
+    /// Gives an account a version by freezing zero. If its version was cleared twice with equal figures, the
+    /// book has already seen the correction's reference and ignores the call. The next reference derives from
+    /// this version, so it is new.
     async fn set_version(&mut self, target: &Target) -> Result<(), Obstacle> {
         let mut call = self.prepare(&self.version()?, target, Action::Freeze, 0, None);
         call.reference = correction_reference(&[&call.version, &self.job.now_ms.to_string()]);
         self.call(&call).await
     }
 
-    /// Fails if the account lacks the person's past. Even a freeze would give it a version, and the charge would follow.
+    /// Fails if the account is new although the person has spent before. Even a freeze would give it a
+    /// version, and the past payments would then be charged.
     fn check_account_fits(&self, target: &Target) -> Result<(), Obstacle> {
         let Some(Reported { figures, .. }) = &self.report.reported else { return Ok(()) };
         if figures.is_new() && target.spent_before() != 0 && !self.job.may_adjust {
@@ -264,8 +270,8 @@ impl<P: Parties> Booking<'_, P> {
         Ok(())
     }
 
-    /// Freezes the part of an amount that the account has. Otherwise, its owner could spend every contribution before
-    /// the whole amount is there.
+    /// Freezes as much of `amount` as the account has free. Otherwise, its owner could spend each new
+    /// contribution before the whole amount is there.
     async fn freeze_what_is_free(
         &mut self,
         version: &Version,
@@ -284,8 +290,8 @@ impl<P: Parties> Booking<'_, P> {
         .await
     }
 
-    /// A call with the reference of a correction. That reference does not change while the account stays as it is, so
-    /// a book that does not report its changes is not charged again and again.
+    /// Builds a call with a correction reference. The reference stays the same while the account's version
+    /// does, so a book that fails to report its changes is not charged repeatedly.
     fn prepare(
         &self,
         version: &Version,
@@ -316,7 +322,8 @@ impl<P: Parties> Booking<'_, P> {
         }
     }
 
-    /// True if the next freeze would be for a quota that the book has not checked. What has been paid is owed in any case.
+    /// True if the next freeze is for a quota that the book has not checked yet. A freeze for money already
+    /// paid is never checked.
     fn is_for_new_quota(&self, target: &Target) -> bool {
         !self.job.unchecked_in.is_empty() && self.version().is_ok_and(|version| version.spent == target.spent)
     }
@@ -330,7 +337,8 @@ impl<P: Parties> Booking<'_, P> {
         }
     }
 
-    /// Lets the book check area, block and floor. After a merger, it may know the account by either code.
+    /// Sends the call as an application, so that the book checks area, block and floor. After a merger of
+    /// areas, it tries both codes.
     async fn apply(&mut self, call: Call, areas: &[String]) -> Result<(), Obstacle> {
         let mut call = Call { is_application: true, area: areas.first().cloned(), ..call };
         let result = self.call(&call).await;
@@ -363,7 +371,8 @@ impl<P: Parties> Booking<'_, P> {
         }
     }
 
-    /// True if the book has frozen all that the ledger holds, and all that it has spent and the book has not booked.
+    /// True if the book's frozen money covers what the ledger holds, plus the payments that the book has not
+    /// booked yet.
     fn is_covered(&self, result: Result<(), Obstacle>) -> bool {
         let account = &self.job.account;
         if account.total == 0 {
@@ -371,7 +380,7 @@ impl<P: Parties> Booking<'_, P> {
         }
         let Some(Reported { figures, .. }) = &self.report.reported else { return false };
         if self.job.latest.is_none() && result.is_ok() {
-            // The next job will tell.
+            // More targets remain, so the next job decides.
             return !account.is_uncovered;
         }
         if matches!(

@@ -44,7 +44,7 @@ async fn list_after_changeover(bridge: &Bridge, store: &mut Store, keeping: Acco
     }
 }
 
-/// Brings the money that the ledger holds into the book, and fills the service's store.
+/// Takes the accounts over: books the ledger's money in the book, and fills the service's store.
 pub async fn take_over(bridge: &Bridge, balances: Balances) -> Result<String> {
     let mut store = Store::open(&bridge.settings.store)?;
     bridge.book.probe().await?;

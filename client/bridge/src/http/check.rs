@@ -17,7 +17,7 @@ use program::i18n::Message;
 use program::{message, tr};
 use proto::amount::format_signed;
 
-/// The amount that is frozen while most calls are made. It loses a fen as a floating-point number of yuan.
+/// The amount that stays frozen during most calls. Like `AMOUNT`, it exposes rounding through floating point.
 const FROZEN: i64 = 2 * AMOUNT;
 /// The number of calls that are made at the same time.
 const CONCURRENT_CALLS: usize = 8;
@@ -226,7 +226,8 @@ impl<'a> Examination<'a> {
         Ok(())
     }
 
-    /// Makes a call that must get a decision and change nothing. `fault` says what it means if it is booked.
+    /// Makes a call that must be answered with `wanted` and change nothing. Reports `fault` if the book
+    /// executes it.
     async fn must_change_nothing(&mut self, call: &Call, wanted: Decision, fault: Message) -> Result<()> {
         let path = call.action.word();
         let before = self.figures.clone();
@@ -264,7 +265,8 @@ impl<'a> Examination<'a> {
         Ok(())
     }
 
-    /// A call is done, and is not done again: neither as it was, nor with the version that the account has now.
+    /// Checks that a call is executed once, and that a repeat has no effect, with either the old or the
+    /// current version.
     async fn try_call(&mut self, action: Action) -> Result<()> {
         let twice = || message!("/{} books a repeated reference twice", action.word());
         let call = self.call(action, AMOUNT);
@@ -275,7 +277,7 @@ impl<'a> Examination<'a> {
         self.must_change_nothing(&late, Decision::Done, twice()).await
     }
 
-    /// A call for another version changes nothing, and leaves its reference free.
+    /// Checks that a call with a wrong expected version changes nothing, and does not use up its reference.
     async fn try_refusals(&mut self, action: Action) -> Result<()> {
         let path = action.word();
         let call = self.call(action, AMOUNT);
@@ -291,7 +293,8 @@ impl<'a> Examination<'a> {
         self.repeat_refused(&call).await
     }
 
-    /// The same for a call for too much, which is repeated when the money is there.
+    /// Checks that a call for too much money changes nothing, and succeeds with the same reference once the
+    /// money is there.
     async fn try_too_much(&mut self, action: Action, spent: i64) -> Result<()> {
         self.bring_to(FROZEN, spent).await?;
         let (amount, sufficient, fault) = match action {
@@ -325,7 +328,8 @@ impl<'a> Examination<'a> {
         Ok(())
     }
 
-    /// Of several calls for one version at the same time, one is done. Half of them have the same reference.
+    /// Checks that at most one of several concurrent calls for one version is executed. Half of them share a
+    /// reference.
     async fn try_races(&mut self, action: Action) -> Result<()> {
         let before = self.figures.clone();
         let repeated = self.call(action, 1);
@@ -350,7 +354,8 @@ impl<'a> Examination<'a> {
         self.must_be_done(&Call { version, ..call }).await
     }
 
-    /// Two references of the greatest length are different, even if only their last characters are.
+    /// Checks that the book distinguishes two references of maximum length that differ only in the last
+    /// character.
     async fn try_long_references(&mut self) -> Result<()> {
         let stem =
             format!("{:0<width$}", self.call(Action::Freeze, 0).reference, width = MAX_REFERENCE_LENGTH - 1);

@@ -23,12 +23,13 @@ use proto::amount::format_signed;
 use std::time::Duration;
 use tokio::time::sleep;
 
-/// The number of rounds after which an account counts as different, because the service may be a little behind. A round
-/// that gets further with the accounts that had no answer does not count.
+/// The number of rounds after which an account counts as different, because the service may lag a little. A
+/// round that reduces the number of unanswered accounts is not counted.
 const ROUNDS: u32 = 5;
 const ROUND_INTERVAL: Duration = Duration::from_secs(1);
-/// The cause for an account whose quotas the book has not frozen, if the ledger knows that. They pay nothing, so no money is at
-/// risk, and the donor may take months to cover them. Such an account must not hide new differences behind a daily failure.
+/// The cause for an account that the ledger has marked as uncovered. Its quotas pay nothing, so no money is
+/// at risk, and the donor may take months to cover them. It does not fail the comparison, because a daily
+/// failure would hide new differences.
 const UNCOVERED: &str = "UNCOVERED";
 const HEADER: &str = "person,cause,book_frozen,ledger_frozen,book_spent,ledger_spent";
 
@@ -111,7 +112,7 @@ struct Tally {
 }
 
 impl Tally {
-    /// The accounts that get a row.
+    /// The number of accounts that appear in the report.
     fn named(&self) -> usize {
         self.differing + self.unread + self.uncovered
     }
@@ -123,7 +124,7 @@ enum Round {
     First,
     /// It reads those that have not agreed yet.
     Further,
-    /// The same, and it prints them.
+    /// Like `Further`, and it prints the accounts that still differ.
     Last,
 }
 
@@ -170,7 +171,8 @@ async fn compare_round(
     Ok(tally)
 }
 
-/// Prints a row of csv for each account that differs or cannot be read. Returns the summary if all of them are only uncovered.
+/// Prints a CSV row for each account that differs or cannot be read. Returns a summary, or fails if any of
+/// them is not merely uncovered.
 pub async fn compare(bridge: &Bridge, print: impl Fn(String)) -> Result<String> {
     bridge.book.probe().await?;
     let store = &mut Store::temporary()?;

@@ -21,8 +21,8 @@ use tokio::time::{MissedTickBehavior, interval, sleep, sleep_until};
 
 /// The capacity of the queue of pages that wait for the store.
 const MAX_QUEUED_PAGES: usize = 4;
-/// The shortest time between two pages of a busy feed. Each page costs a call to the node and a turn of the loop, so the
-/// entries of this time share them.
+/// The shortest time between two pages of a busy feed. Each page costs a call to the node and a loop
+/// iteration, so entries are batched for this long.
 const PAGE_INTERVAL: Duration = Duration::from_millis(20);
 /// The wait after an error of the ledger.
 const LEDGER_BACKOFF: Duration = Duration::from_millis(500);
@@ -35,7 +35,8 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 const SECOND: Duration = Duration::from_secs(1);
 /// The number of probes after which the certificates are read again.
 const RELOAD_PROBES: u64 = 60;
-/// The lag behind the ledger from which no job begins. An id may have changed hands in the part that is not read yet.
+/// No job starts while the store lags this far behind the ledger: an id may have passed to another person in
+/// the unread part of the feed.
 const MAX_MIRROR_LAG: Duration = Duration::from_secs(30);
 
 /// Measures how far the store is behind the ledger.
@@ -71,7 +72,8 @@ enum PassEnd {
     CaughtUp,
     /// The accounts must be listed again.
     MustList,
-    /// The accounts do not have the keeper that the task needs, or have had another one.
+    /// The accounts are not kept where the task needs them (ledger or book), or a changeover has happened
+    /// during the pass.
     OtherKeeper,
 }
 
@@ -81,7 +83,7 @@ impl Bridge {
         self.follow_until(store, tick, Task::Service, None).await
     }
 
-    /// Follows the feed until everything that the ledger has now is booked or refused, and the debits for it, too.
+    /// Follows the feed until all current entries, and the debits that they cause, are booked or refused.
     pub async fn catch_up(&self, store: &mut Store, tick: Duration, task: Task) -> Result<()> {
         // The second pass books the debits of the first one.
         for _ in 0..2 {
@@ -186,7 +188,8 @@ impl Bridge {
         }
     }
 
-    /// Works from one list of the accounts on. Jobs that are running at its end are dropped, and stay in the store.
+    /// Follows the feed and runs jobs until a `PassEnd` occurs. Jobs still running then are aborted, and
+    /// their work stays in the store.
     async fn pass(&self, store: &mut Store, task: Task, goal: Option<&LedgerStatus>) -> Result<PassEnd> {
         let Some(mut status) = self.prepare(store, task).await? else { return Ok(PassEnd::OtherKeeper) };
         self.monitor.state.lock().ledger_status = Some(status.clone());
@@ -197,7 +200,7 @@ impl Bridge {
         let from = store.state.next_index.expect("the accounts are listed");
         // After a restore, the nodes with the earlier feed never come back.
         let feed = self.ledger.client.feed(Some(from)).skipping_unreachable_nodes();
-        // A restored cluster is listed again, whatever history it has kept.
+        // After a restore, the accounts are listed again anyway, so the last entry need not match.
         let last_entry = if status.cluster == store.state.cluster { &store.state.last_entry } else { "" };
         reader.spawn(self.clone().read_feed(
             feed.after_entry(last_entry),
@@ -261,7 +264,8 @@ impl Bridge {
             if goal.is_some_and(|goal| has_reached(&tables, goal, oldest_event_ms)) {
                 return Ok(PassEnd::CaughtUp);
             }
-            // A command must see its checks end, so only the service has slow ones.
+            // Only the service runs continuous background checks, because a command waits until all checks
+            // have ended.
             let has_slow_checks = is_new_second && goal.is_none();
             if has_slow_checks
                 && let Some(person) = tables.state.last_booked.clone()
@@ -271,7 +275,7 @@ impl Bridge {
             }
             schedule
                 .add_checks(&mut tables, if has_slow_checks { self.settings.checks_per_second } else { 0 })?;
-            // A hand-back begins after this deadline. A later job would give back what it has taken.
+            // A hand-back may begin after this deadline, and a later job would undo its calls.
             let is_keeper_certain = task == Task::HandBack || status.now() < debit_deadline(&status);
             if lag.is_small(next_index, &status) && is_keeper_certain {
                 for job in schedule.next_jobs(&tables, now_ms)? {

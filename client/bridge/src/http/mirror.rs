@@ -29,7 +29,8 @@ pub fn check_ledger(ledger: &Ledger, status: &LedgerStatus, state: &State) -> Re
     if is_other && !state.ledger.is_empty() { Err(other_ledger()) } else { Ok(()) }
 }
 
-/// True if the ledger has kept the accounts since the last list, and may have done more than to pay and refund.
+/// True if the ledger has kept the accounts at some time since the last list, and may have made more than
+/// payments and refunds.
 async fn needs_take_over(ledger: &Ledger, status: &LedgerStatus, state: &State) -> Result<bool> {
     if state.ledger.is_empty() || !status.is_externally_held() {
         return Ok(false);
@@ -41,10 +42,10 @@ async fn needs_take_over(ledger: &Ledger, status: &LedgerStatus, state: &State) 
         || may_have_credited(ledger, status, state.unread_index).await?)
 }
 
-/// Makes the store's accounts those of the ledger, whatever they were. Each will be checked against the book.
+/// Replaces the store's accounts with the ledger's list. Each will be checked against the book.
 ///
-/// Returns false, and changes nothing, if the accounts are not kept as wanted. A list has the time of the last entry, so
-/// it may be from before a changeover whose date has just passed.
+/// Returns false, and changes nothing, if the accounts are not kept as wanted. A list has the time of the
+/// last entry, so it may be from before a changeover whose date has just passed.
 pub async fn list(ledger: &Ledger, store: &mut Store, wanted: Option<AccountKeeping>) -> Result<bool> {
     let status = ledger.status().await?;
     check_ledger(ledger, &status, &store.state)?;
@@ -76,7 +77,7 @@ pub async fn list(ledger: &Ledger, store: &mut Store, wanted: Option<AccountKeep
         return Err(other_ledger());
     }
 
-    // The ledger has nothing of the others, for example because a restore has taken their enrolment back.
+    // Empty the accounts that the list lacks, for example because a restore has undone their enrolment.
     let mut scan = Scan::default();
     while let Some(page) = scan.next(store)? {
         let mut tables = store.tables()?;
@@ -109,8 +110,9 @@ pub async fn list(ledger: &Ledger, store: &mut Store, wanted: Option<AccountKeep
     Ok(true)
 }
 
-/// A restore may have given a person's wrong numbers back, while the book has them for their true owners. So no account
-/// without a version counts as the person's.
+/// A restore may have undone the correction of a wrong identity number, while the book already maps that id
+/// to its true owner. So for the ids that `unlisted` has freed, an account without a version is not accepted
+/// as the person's.
 fn distrust_freed_ids(tables: &mut Tables<'_>, unlisted: &Record) -> Result<()> {
     let Some(first) = &unlisted.first_version else { return Ok(()) };
     for freed in &unlisted.account.freed_ids {
@@ -122,7 +124,7 @@ fn distrust_freed_ids(tables: &mut Tables<'_>, unlisted: &Record) -> Result<()> 
     Ok(())
 }
 
-/// Stores an account of the list of an index.
+/// Stores one account from the list that was read at `index`.
 fn take_row(
     tables: &mut Tables<'_>,
     row: &BookAccount,
@@ -143,7 +145,7 @@ fn take_row(
         record.reported = None;
         tables.remove_targets(person, Position::end_of(index))?;
     }
-    // This target takes up whatever the book lacks or has too much, so that later postings are booked one by one.
+    // This target corrects any difference in the book, so that later postings are booked one by one.
     if account.has_money() || record.account.has_money() {
         tables.add_target(person, &account.target(Position::end_of(index), time_ms, None))?;
     }
@@ -174,7 +176,8 @@ fn named(areas: [&String; 2]) -> Vec<String> {
     areas.into_iter().filter(|area| !area.is_empty()).cloned().collect()
 }
 
-/// Applies a page of the feed. If the accounts cannot be told from it, they are marked to be listed again.
+/// Applies a page of the feed. If the page is not enough to update the accounts, they are marked to be listed
+/// again.
 pub fn apply(tables: &mut Tables<'_>, page: &FeedPage) -> Result<()> {
     for event in &page.events {
         if !apply_event(tables, event)? {
@@ -187,7 +190,7 @@ pub fn apply(tables: &mut Tables<'_>, page: &FeedPage) -> Result<()> {
     Ok(())
 }
 
-/// Changes a record for an event, and puts it into the order of work.
+/// Edits a person's record for an event, and schedules a job for it.
 fn change(
     tables: &mut Tables<'_>,
     person: &str,
@@ -285,7 +288,7 @@ fn apply_event(tables: &mut Tables<'_>, event: &FeedEvent) -> Result<bool> {
         }
         // The accounts may have another keeper at the earlier time.
         Some(Kind::TimeSetBack(_)) => return Ok(false),
-        // One of the bridge's debits was on its way when the accounts went inside.
+        // One of the bridge's debits was in flight when the ledger took the accounts back.
         Some(Kind::AccountDebited(debit))
             if !is_externally_held && debit.reference.starts_with(DEBIT_PREFIX) =>
         {
@@ -329,7 +332,7 @@ fn apply_event(tables: &mut Tables<'_>, event: &FeedEvent) -> Result<bool> {
     Ok(is_consistent)
 }
 
-/// Ends an application that has become no quota.
+/// Ends an application that was declined or has lapsed.
 fn end_unfunded(tables: &mut Tables<'_>, id: &str, event: &FeedEvent, position: Position) -> Result<()> {
     let Some(donor) = tables.donor(id)? else { return Ok(()) };
     let time_ms = millis(time_of(event.at));
@@ -360,7 +363,8 @@ fn rename(tables: &mut Tables<'_>, former_id: &str, person: &str, time_ms: u64) 
     })
 }
 
-/// Makes two accounts of a joined one. Either account of the book may have been called for it, so both are read again.
+/// Splits a joined account in two. Either account in the book may have received calls for it, so both are
+/// read again.
 fn part(
     tables: &mut Tables<'_>,
     undone: &JoinUndone,

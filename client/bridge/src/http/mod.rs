@@ -79,7 +79,7 @@ pub async fn execute(settings: &Settings, book: &BookSettings, command: Command)
         Command::Compare => {
             let result = async { compare::compare(&bridge()?, print).await.map(print) }.await;
             let reported = async { Ledger::open(settings)?.report_comparison(result.is_err()).await }.await;
-            // The exit code stays that of the comparison. Reports that stay away raise an alert of their own.
+            // A failed report does not change the exit code. Missing reports raise their own alert.
             if let Err(error) = reported {
                 tracing::warn!(cause = error.for_log().summary(), "the ledger was not told of the result");
             }

@@ -1,8 +1,10 @@
-//! Finds a person's account in the book, and tells it from the accounts of others who have had the same id.
+//! Finds a person's account in the book, and distinguishes it from the accounts of others who have had the
+//! same id.
 //!
-//! An id can change hands: a wrong number is freed for its true owner, and an undone join parts two strangers. The book
-//! learns of that at a time of its own. So a freed id is never called for the person who has lost it, and its next holder
-//! has another name in a [`Version`]. An account without a version has no name, so it is compared with the stranger's.
+//! An id can pass to another person: a wrong identity number is freed for its true owner, or a mistaken join
+//! of two persons is undone. The book may learn of that earlier or later than the ledger. So a freed id is
+//! never called for the person who has lost it, and its next holder has another owner hash in a [`Version`].
+//! An account without a version has no such hash, so it is compared with the other holder's account.
 
 use super::account::{FreedId, LedgerAccount, Parting};
 use super::book::{Call, Figures};
@@ -16,7 +18,8 @@ use crate::error::Result;
 struct Stranger {
     ids: Vec<String>,
     parting: Parting,
-    /// True if the book must find the stranger. Otherwise it may still take the person's id for the stranger's.
+    /// True if the book must have an account for this other person. If it has none, it may still confuse the
+    /// two.
     must_be_found: bool,
 }
 
@@ -28,7 +31,7 @@ pub struct Owner {
     pub ids: Vec<String>,
     /// The ids that the person has lost.
     lost: Vec<FreedId>,
-    /// Each time at which one of all these ids was freed as a wrong number, for whichever person.
+    /// Every event that freed one of these ids as a wrong identity number, whoever held it.
     freeings: Vec<FreedId>,
     strangers: Vec<Stranger>,
 }
@@ -46,7 +49,7 @@ fn version_owner(figures: &Figures) -> Option<String> {
 }
 
 impl Owner {
-    /// A person of whose ids nobody else has had any.
+    /// An owner whose ids nobody else has ever held.
     pub fn new(ledger: &str, person: &str, account: &LedgerAccount) -> Owner {
         Owner {
             ledger: ledger.into(),
@@ -92,13 +95,13 @@ impl Owner {
         !self.lost.is_empty() || !self.strangers.is_empty()
     }
 
-    /// The name of the one who held an id just before an index.
+    /// The owner hash, as in a version, of the person who held `id` just before the index `before`.
     fn name(&self, id: &str, before: u64) -> String {
         let earlier = self.freeings.iter().filter(|freed| freed.id == id && freed.index < before);
         Version::owner(&self.ledger, id, earlier.map(|freed| freed.index).max())
     }
 
-    /// True if the owner of a version is this person.
+    /// True if the owner hash of a version belongs to this person.
     pub fn has_name(&self, name: &str) -> bool {
         self.ids.iter().any(|id| self.name(id, u64::MAX) == name)
             || self.lost.iter().any(|lost| self.name(&lost.id, lost.index) == name)
@@ -116,7 +119,7 @@ impl Owner {
             Some(figures) if self.may_be_shared(parties, figures).await? => Some(Obstacle::SharedAccount),
             _ => None,
         };
-        // One account passes for two if it changes between the readings.
+        // Read again: an account that has changed between the reads would look like two different accounts.
         if let Some(own) = &own
             && read(parties, &own.id).await?.as_ref() != figures
         {
@@ -140,7 +143,8 @@ impl Owner {
         if in_use.all(is_same) { Ok(Some(first.clone())) } else { Err(Obstacle::TwoAccounts) }
     }
 
-    /// True if a wrong number leads to another account than the person's own, in which money was booked for the person.
+    /// True if a wrong number that the person has lost leads to another account, which still has money booked
+    /// for the person.
     async fn has_money_under_lost_id(
         &self,
         parties: &impl Parties,
@@ -160,13 +164,14 @@ impl Owner {
         Ok(false)
     }
 
-    /// True unless the book shows that no stranger has this account.
+    /// True unless the book shows that no other holder of the person's ids uses this account.
     async fn may_be_shared(
         &self,
         parties: &impl Parties,
         own: &Figures,
     ) -> std::result::Result<bool, Obstacle> {
-        // The holders of a wrong number have different names. Two who were joined have had the same ones.
+        // The owner hash in a version distinguishes the holders of a wrong number, but not two persons who
+        // were joined.
         let needs_proof =
             |stranger: &&Stranger| own.version.is_empty() || stranger.parting == Parting::UndoneJoin;
         for stranger in self.strangers.iter().filter(needs_proof) {

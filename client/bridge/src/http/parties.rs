@@ -1,4 +1,4 @@
-//! The book and the ledger as a job sees them, and the reasons for which it may not get on with them.
+//! A job's interface to the book and the ledger, and the obstacles that can stop a job.
 
 use super::book::{Answer, Call, Figures};
 use super::version::{Position, Version};
@@ -24,7 +24,7 @@ pub trait Parties: Sync {
 /// The reason why an account is not booked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Obstacle {
-    /// The book or the ledger has not answered, or another bridge is ahead. This passes by itself.
+    /// The book or the ledger has not answered, or another bridge is ahead. A retry resolves this.
     Delayed,
     Refused(DeclineReason),
     /// The book has said `OK`, but has not stored the version.
@@ -39,11 +39,11 @@ pub enum Obstacle {
     TwoAccounts,
     /// An id that the person has lost leads to an account that still has the person's money.
     FreedId,
-    /// The account may be that of a stranger, who has had one of the person's ids.
+    /// The account may belong to another person, who has had one of this person's ids.
     SharedAccount,
     /// The account has had a version for long, and now looks as if it had never been called.
     OtherAccount,
-    /// The account knows nothing of what the person has spent. Another one may have paid that.
+    /// The account lacks the person's past payments. A former account may already have paid them.
     NewAccount,
     /// The balance is less than the frozen part.
     Overdrawn,

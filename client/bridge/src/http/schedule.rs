@@ -18,10 +18,10 @@ const MIN_BACKOFF_MS: u64 = 200;
 const MAX_BACKOFF_MS: u64 = 5_000;
 /// The longest backoff while a donor waits.
 const MAX_APPLICATION_BACKOFF_MS: u64 = 1_000;
-/// The age of an account's first version from which its loss is not taken for a restore of the book.
+/// Once an account's first version is this old, its disappearance is not attributed to a restore of the book.
 const ESTABLISHED_MS: u64 = 86_400_000;
 
-/// The facts about a record from which its job was made.
+/// The state of a record when its job was started.
 #[derive(Clone, Debug)]
 struct Started {
     lane: Lane,
@@ -78,7 +78,7 @@ impl Schedule {
                     is_complete.then(|| account.target(Position::end_of(next_index - 1), now_ms, None));
                 let owner = Owner::load(tables, &person, &account)?;
                 let is_established = record.first_version.is_some_and(|first| {
-                    // Somebody for whom nothing is frozen may have closed an account, and opened another.
+                    // With nothing frozen, the person may have closed the account and opened a new one.
                     let may_be_reopened = account.total == 0 && first.seen_ms > 0;
                     !may_be_reopened
                         && owner.has_name(&first.owner)
@@ -187,8 +187,8 @@ impl Schedule {
         tables.set(person, Some(&record).filter(|record| !is_idle(record)))
     }
 
-    /// Puts further accounts into the lane of checks: as many as the connections take during a fast round, and
-    /// otherwise this number.
+    /// Schedules more accounts to be read again: enough to keep the connections busy during a fast round, and
+    /// otherwise `slow_count`.
     pub fn add_checks(&self, tables: &mut Tables<'_>, slow_count: usize) -> Result<()> {
         let room = (2 * self.connections).max(slow_count).saturating_sub(tables.state.counts.checks as usize);
         let count = if tables.state.fast_rounds > 0 { room } else { slow_count.min(room) };
@@ -220,7 +220,7 @@ fn is_idle(record: &Record) -> bool {
         && !was_called
 }
 
-/// Has an account read again, unless it has other work.
+/// Schedules an account to be read again, unless it has other work.
 pub fn check(tables: &mut Tables<'_>, person: &str, mut record: Record) -> Result<()> {
     if record.due.is_some() {
         return Ok(());
@@ -229,7 +229,7 @@ pub fn check(tables: &mut Tables<'_>, person: &str, mut record: Record) -> Resul
     tables.set(person, Some(&record))
 }
 
-/// Has all accounts read again at full speed, because the book has lost calls.
+/// Schedules all accounts to be read again at full speed, because the book has lost calls.
 fn check_all(tables: &mut Tables<'_>) {
     let state = &mut *tables.state;
     if state.fast_rounds == 0 {

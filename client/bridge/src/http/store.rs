@@ -1,7 +1,8 @@
-//! The bridge's embedded store: the ledger's accounts, the targets that the book has not reached, and the order of work.
+//! The bridge's embedded store: the ledger's accounts, the targets that the book has not reached, and the
+//! work queue.
 //!
-//! Everything in it can be had again from the ledger and the book. So no call waits for a commit, and a file that is
-//! damaged, or has another format, is replaced by an empty one.
+//! Everything in it can be rebuilt from the ledger and the book. So no call waits for a commit, and a file
+//! that is damaged, or has another format, is replaced by an empty one.
 
 use super::account::{LedgerAccount, Target};
 use super::parties::Reported;
@@ -54,7 +55,7 @@ pub enum Lane {
     Check,
 }
 
-/// The place of an account in the order of work.
+/// The place of an account in the work queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Due {
     pub lane: Lane,
@@ -77,7 +78,7 @@ pub struct FirstVersion {
     pub seen_ms: u64,
 }
 
-/// What `take-over` has said about charging a person's past payments to a new account.
+/// The operator's consent, given through `take-over`, to charge a person's past payments to a new account.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Adjustment {
     /// The operator has seen this amount.
@@ -104,9 +105,10 @@ pub struct Record {
     pub adjustment: Option<Adjustment>,
     /// The area of each open application, by its id.
     pub areas: BTreeMap<String, String>,
-    /// The office of each, if it was merged into that area.
+    /// The office of each open application, if that office was merged into the application's area.
     pub offices: BTreeMap<String, String>,
-    /// The office and the area of the account, while it has a quota that no application has shown to the book.
+    /// The account's office and area, while it has a quota that was funded without an application and that
+    /// the book has not checked.
     pub unchecked_in: Vec<String>,
 }
 
@@ -139,10 +141,10 @@ impl Counts {
     }
 }
 
-/// Whether an operator has agreed that this book is brought to what the ledger says.
+/// Whether an operator has agreed that the bridge updates this book to match the ledger.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum TakeOver {
-    /// The store is new. The versions in the book will tell.
+    /// The store is new, so the versions in the book must show whether a take-over has happened.
     #[default]
     Unknown,
     /// The ledger has kept the accounts, and may hold money that the book has, too.
@@ -160,7 +162,7 @@ pub struct State {
     pub cluster: String,
     pub is_externally_held: bool,
     pub take_over: TakeOver,
-    /// The accounts are as they were before this index. None while they must be listed.
+    /// The stored accounts reflect all entries before this index. None while they must be listed again.
     pub next_index: Option<u64>,
     /// The last revision that any record has got.
     pub revision: u64,
@@ -171,11 +173,12 @@ pub struct State {
     /// The person of the last call that the book has done. A restored book is most likely to lack that call.
     pub last_booked: Option<String>,
     pub counts: Counts,
-    /// True if `take-over` has shown sums, and the service has not run since. Later, the same sum may be that of another account.
+    /// True if `take-over` has shown sums, and the service has not run since. After it has run, an equal sum
+    /// may belong to another account.
     pub has_just_shown: bool,
-    /// The time from which the accounts had the keeper of the last list. Earlier versions have left it zero.
+    /// The time of the changeover that was in force at the last list. Zero in stores of earlier versions.
     pub changeover_ms: u64,
-    /// The last value of `next_index`, which stays while the accounts must be listed.
+    /// A copy of `next_index` that keeps its value while the accounts must be listed again.
     pub unread_index: u64,
     /// Identifies the last entry of the feed, by which the nodes tell whether they still have it. Empty after a list.
     pub last_entry: String,
@@ -339,7 +342,7 @@ impl Tables<'_> {
         bytes.map(|bytes| decode(self.path, person, bytes.value())).transpose()
     }
 
-    /// Stores a record, or removes it. The counts, the schedule, the donors and the losers follow.
+    /// Stores or removes a record, and updates the counts and the index tables.
     pub fn set(&mut self, person: &str, record: Option<&Record>) -> Result<()> {
         let previous = match record {
             Some(record) => self.accounts.insert(person, &*encode(person, record)),
@@ -433,7 +436,7 @@ impl Tables<'_> {
         self.targets.retain(|_, _| false).map_err(store_error)
     }
 
-    /// The first persons of a lane that are due by a time, apart from some.
+    /// Up to `limit` persons of a lane that are due by `time_ms`, without those for which `skip` is true.
     pub fn due(
         &self,
         lane: Lane,
@@ -456,7 +459,7 @@ impl Tables<'_> {
         Ok(persons)
     }
 
-    /// The time of the oldest event that is not booked, apart from those of accounts in trouble.
+    /// The time of the oldest event that is not booked, ignoring accounts that wait for a retry.
     pub fn oldest_event_ms(&self) -> Result<Option<u64>> {
         let mut times = Vec::new();
         for lane in [Lane::Application as u8, Lane::Posting as u8] {

@@ -21,7 +21,8 @@ pub struct Reading {
     pub reported: std::result::Result<Reported, Obstacle>,
 }
 
-/// Reads accounts from the book, side by side. It leaves most connections to the service.
+/// Reads accounts from the book concurrently, with a quarter of the connections, to leave the rest to the
+/// service.
 pub fn read_accounts<'a, R: IntoIterator<Item = (String, Record)>>(
     bridge: &'a Bridge,
     store: &mut Store,
@@ -39,7 +40,8 @@ pub fn read_accounts<'a, R: IntoIterator<Item = (String, Record)>>(
     Ok(readings.buffered(bridge.settings.connections / 4))
 }
 
-/// True if the book has a version of this ledger in an account with money. None if that cannot be told now.
+/// True if any account with money has a version that a bridge of this ledger has written. None if the book
+/// has not answered for all of them.
 pub async fn has_been_called(bridge: &Bridge, store: &mut Store) -> Result<Option<bool>> {
     let mut is_certain = true;
     let mut scan = Scan::default();

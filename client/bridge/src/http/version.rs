@@ -77,8 +77,8 @@ pub struct Version {
 }
 
 impl Version {
-    /// The name of a person in a ledger. It keeps the bridge from correcting an account by the figures of somebody else.
-    /// The holder of an id that was freed before is named with the index of that event.
+    /// A hash that identifies a person in a ledger, so that the bridge never corrects an account with
+    /// somebody else's figures. For an id that was freed before, the hash includes the index of that event.
     pub fn owner(ledger: &str, person: &str, freed_index: Option<u64>) -> String {
         match freed_index {
             None => short_hash(&[ledger, person], 8),

@@ -1,6 +1,7 @@
-//! A person's money between book and ledger, and the calls that keep the book in step.
+//! The state of a person's money in the ledger and the book, and the calls that keep the book in sync.
 //!
-//! Each change takes a reference that no other change has. If it needs several calls, it adds a word for each further one.
+//! Each change has a unique reference. If it needs several calls, the further ones add a suffix to that
+//! reference.
 
 use super::words::words;
 use crate::call::{Action, reason_of, reason_word};
@@ -26,7 +27,7 @@ words! {
 pub enum Obstacle {
     Refused(DeclineReason),
     Trouble(Trouble),
-    /// The id has changed hands, and the book may still take it for the former holder's.
+    /// The id has passed to another person, and the book may still map it to the former holder.
     FreedId,
 }
 
@@ -80,7 +81,7 @@ impl Coverage {
         matches!(self, Coverage::Covered | Coverage::Stopping)
     }
 
-    /// The state after the ledger has said whether it takes the account for covered.
+    /// The state after the ledger has reported whether it considers the account covered.
     pub fn with_ledger(self, is_covered: bool) -> Coverage {
         Coverage::new(self.is_covered_in_book(), is_covered)
     }
@@ -117,9 +118,9 @@ pub struct Call {
     pub action: Action,
     pub amount: i64,
     pub reference: String,
-    /// The end of the last attempt.
+    /// The obstacle that the last attempt has met.
     pub obstacle: Option<Obstacle>,
-    /// The id for which it was waiting when two persons were joined. It is empty for all other calls.
+    /// If two persons were joined while this call was waiting: the id that it belonged to. Otherwise empty.
     pub joined_id: String,
 }
 
@@ -128,7 +129,8 @@ impl Call {
         Call { action, amount, reference: reference.into(), obstacle: None, joined_id: String::new() }
     }
 
-    /// The application for which this call freezes. For all other calls, the ledger has done its part already.
+    /// The id of the application, if this call is its freeze. All other calls follow a change that the ledger
+    /// has already made.
     pub fn application(&self) -> Option<&str> {
         self.reference.strip_prefix("gongji:A:").filter(|_| !self.is_for_import())?.split(':').next()
     }
@@ -163,9 +165,11 @@ pub struct Account {
     pub pending: i64,
     /// The money that was spent, as the ledger counts it.
     pub spent: i64,
-    /// The money that the ledger held at the changeover. The ledger counts it as given back, but the book had it already.
+    /// The money that the ledger held at the changeover. The ledger subtracts it from `spent`, but the book
+    /// does not, because it had that money already.
     pub opening: i64,
-    /// The index at which money last came free. 0 once nothing can be debited. Retained money comes free again.
+    /// The index at which money last became available for a debit, or 0 if nothing can be debited. Set again
+    /// when a retention ends.
     pub debit_index: i64,
     /// The index of the last list of the ledger that had the account.
     pub listed_index: i64,
@@ -215,7 +219,8 @@ impl Account {
         self.calls.last().is_some_and(|call| call.application().is_some())
     }
 
-    /// Takes money out of both books. A part that is not frozen is frozen first.
+    /// Records a payment, and queues the call that spends it in the book. A part that is not frozen is frozen
+    /// first.
     pub fn spend(&mut self, amount: i64, reference: &str) {
         let missing = (amount - self.frozen()).max(0);
         if missing > 0 {
@@ -226,12 +231,13 @@ impl Account {
         self.not_frozen = (self.not_frozen - missing).max(0);
         self.amount = (self.amount - amount).max(0);
         if self.amount == 0 {
-            // An undone refund has taken what waited for a debit. The person may leave now, and no debit would be answered.
+            // An undone refund has taken the money that waited for a debit. The person may leave the
+            // province, and a debit would then always be refused.
             self.debit_index = 0;
         }
     }
 
-    /// Puts money into both books.
+    /// Records money that returns to the account, and queues the call that gives it back in the book.
     pub fn give_back(&mut self, amount: i64, reference: &str) {
         self.call(Action::GiveBack, amount, reference);
         self.spent -= amount;
@@ -248,8 +254,9 @@ impl Account {
         amount - known
     }
 
-    /// Notes that nothing more can be debited, and freezes what is still not frozen. That is a retained refund, or money
-    /// that has changed places with frozen money: an undone refund took available money, and the book spent frozen money.
+    /// Records that nothing more can be debited, and freezes the rest of `not_frozen`. A rest remains if a
+    /// refund is retained, or if an undone refund took available money in the ledger while the book spent
+    /// frozen money.
     pub fn mark_emptied(&mut self, reference: &str) {
         self.call(Action::Freeze, self.not_frozen, reference);
         self.not_frozen = 0;
@@ -262,7 +269,8 @@ impl Account {
         self.opening -= amount;
     }
 
-    /// Takes the ledger's amounts at an index as they are. Nothing is unfrozen: missing money may have been spent.
+    /// Adopts the amounts that the ledger has listed at `index`. Nothing is unfrozen, because missing money
+    /// may have been spent.
     pub fn take_over(&mut self, index: i64, listed: ListedAccount, reference: &str) {
         let frozen = self.frozen();
         self.call(Action::Freeze, listed.total - listed.available - frozen, reference);
@@ -272,7 +280,7 @@ impl Account {
         self.debit_index = if listed.available > 0 { index } else { 0 };
         self.coverage = self.coverage.with_ledger(!listed.is_uncovered);
         if listed.is_uncovered && self.calls.iter().any(|call| call.application().is_none()) {
-            // The mark may be that of an imported quota, whose freeze is among the calls.
+            // The account may be uncovered because of an imported quota, whose freeze is still queued.
             self.coverage = Coverage::Stopped;
         }
     }
@@ -295,13 +303,14 @@ impl Account {
         }
     }
 
-    /// Takes out the freezes of applications, whether they are done or wait.
+    /// Removes and returns the freezes of applications, both finished and waiting.
     pub fn take_applications(&mut self) -> Account {
         let calls = self.calls.split_off(self.calls.partition_point(|call| call.application().is_none()));
         Account { pending: std::mem::take(&mut self.pending), calls, ..Account::default() }
     }
 
-    /// Takes out what follows a person to a new id. Applications stay with the id under which they were made.
+    /// Removes and returns what moves with a person to a new id. Applications stay with the id under which
+    /// they were made.
     pub fn take_all_but_applications(&mut self) -> Account {
         let left = Account {
             id_state: std::mem::take(&mut self.id_state),
@@ -311,7 +320,7 @@ impl Account {
         std::mem::replace(self, left)
     }
 
-    /// Takes out what events have booked, and leaves what a take-over has listed under this id.
+    /// Removes and returns what feed events have booked. What a take-over has listed under this id stays.
     pub fn take_booked(&mut self) -> Account {
         let is_booked =
             |call: &mut Call| call.application().is_none() && !call.reference.starts_with(TAKE_OVER_PREFIX);
@@ -342,8 +351,8 @@ impl Account {
         self.calls.splice(..0, other.calls);
     }
 
-    /// The quotas are uncovered once the book refuses a spend, or a freeze must wait for a refusal. They stay so until
-    /// all calls for what the ledger has done are done.
+    /// Marks the quotas as uncovered if the book has refused a spend, or if a freeze is refused or queued
+    /// behind a refused call. They stay so until all calls, except those for applications, are done.
     pub fn update_coverage(&mut self) {
         let mut owed = self.calls.iter().filter(|call| call.application().is_none()).peekable();
         let is_covered = match owed.peek().copied() {

@@ -13,9 +13,10 @@ use std::time::{Duration, Instant};
 
 /// The number of ticks between two rounds over all waiting calls.
 const ROUND_TICKS: u32 = 5;
-/// The number of accounts in trouble at which a round pauses.
+/// The length of the queue `troubled` at which a round pauses.
 const MAX_TROUBLED: usize = 100_000;
-/// After a retry that fails, the next one waits this many times as long. The rest of the time belongs to everybody else.
+/// After a failed retry, the next one waits this multiple of its duration, which leaves most time to the
+/// other accounts.
 const RETRY_PAUSE_FACTOR: u32 = 9;
 const MAX_RETRY_PAUSE: Duration = Duration::from_secs(60);
 
@@ -55,12 +56,13 @@ impl Queue {
 
 #[derive(Debug)]
 pub struct Agenda {
-    /// The accounts that the next transaction with events takes along. The book will answer their calls at once.
+    /// The accounts whose calls the next transaction makes along with its events. The book should answer them
+    /// at once.
     pub due: Queue,
     /// The accounts that were locked, or whose procedure has failed. They are retried in transactions of their own.
     pub troubled: Queue,
     retry_at: Instant,
-    /// The last person of the round. None between two rounds.
+    /// The person after whom the current round continues. None between rounds.
     round_after: Option<String>,
     round_at: Instant,
     /// True once the last page of a round was read.
@@ -99,7 +101,7 @@ impl Agenda {
         self.troubled.count() > 0 && Instant::now() >= self.retry_at
     }
 
-    /// Delays the next retry after one that has failed, and has taken so long.
+    /// Delays the next retry in proportion to `elapsed`, the duration of the one that has failed.
     pub fn pause_retries(&mut self, elapsed: Duration) {
         self.retry_at = Instant::now() + MAX_RETRY_PAUSE.min(RETRY_PAUSE_FACTOR * elapsed);
     }
@@ -126,7 +128,7 @@ impl Agenda {
         Ok(())
     }
 
-    /// Puts persons back whose calls were rolled back because of somebody else.
+    /// Requeues persons whose calls were rolled back because another person's call has ended the transaction.
     pub fn note_rollback<'a>(&mut self, persons: impl Iterator<Item = &'a String>, batch: &Batch) {
         for person in persons {
             let queue = if batch.was_troubled(person) { &mut self.troubled } else { &mut self.due };
@@ -134,7 +136,8 @@ impl Agenda {
         }
     }
 
-    /// Notes what a transaction has left of the calls of its candidates. All else waits for the next round.
+    /// Requeues the candidates that still have calls after a transaction. Refused calls, and most that have
+    /// failed again, wait for the next round.
     pub fn note(&mut self, batch: &Batch, candidates: &[String], made: &Made) {
         for person in candidates.iter().rev() {
             let account = &batch.plan.accounts[person];

@@ -1,8 +1,8 @@
-//! Calls the province's procedures through the routine `gongji_call`, once in a transaction.
+//! Calls the province's procedures through the routine `gongji_call`, once per transaction.
 //!
-//! The book's rows stay locked from a call until the commit. So the routine waits only briefly for a lock, and leaves
-//! the calls for later that it has not reached after a quarter of a second. It undoes a call that fails, and goes on
-//! with the next person.
+//! The book's rows stay locked from a call until the commit. So the routine waits only briefly for a lock,
+//! and defers the calls that it has not reached after a quarter of a second. It undoes a call that fails, and
+//! goes on with the next person.
 
 use super::account::{Account, Call, IdState, Obstacle, Trouble};
 use super::cursor::Cursor;
@@ -36,7 +36,7 @@ pub enum Answer {
     TransactionEnded,
 }
 
-/// What the later calls for a person do if a call is refused. `gongji_call` knows this as `binding`.
+/// What happens to a person's later calls if this call is refused. `gongji_call` names this flag `binding`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OnRefusal {
     /// They are not made, and get [`Answer::Waits`].
@@ -80,7 +80,7 @@ pub async fn send(database: &mut Connection, calls: &[Value]) -> Result<Vec<Answ
         .ok_or_else(|| unreadable(message!("the answer of gongji_call")))
 }
 
-/// Limits each further statement of the transaction. MySQL has no such limit.
+/// Sets a timeout for each further statement of the transaction. MySQL has no such setting.
 async fn limit_statements(database: &mut Connection, limit: Duration) -> Result<()> {
     if database.dialect() == Dialect::Postgresql {
         database.script(&format!("SET LOCAL statement_timeout = {}", limit.as_millis())).await?;
@@ -130,7 +130,7 @@ pub fn choose(plan: &Plan, candidates: &[String], limit: usize) -> Vec<String> {
     chosen
 }
 
-/// The calls of a transaction that can be committed.
+/// The results of a transaction's calls, which can be committed.
 #[derive(Debug, Default)]
 pub struct Made {
     /// The procedure of each call that was done.

@@ -28,7 +28,7 @@ const HOLDERS_QUERY: &str =
 /// The index from which a take-over books the ledger's payments.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StartingPoint {
-    /// The moment at which the accounts went outside.
+    /// The changeover at which the accounts became externally held.
     Changeover,
     /// The book has everything up to this index.
     After(u64),

@@ -1,7 +1,8 @@
-//! Follows accounts that are externally held again, after the ledger has kept them without a complete hand-back.
+//! Handles accounts that are externally held again, after the ledger has kept them for a while without a
+//! complete hand-back.
 //!
-//! The quotas have stayed frozen in the book, and the ledger has paid from them. So each account is corrected by its
-//! difference to the ledger's list, as after a restore.
+//! The quotas have stayed frozen in the book, and the ledger has paid from them. So each account is corrected
+//! by its difference to the ledger's list, as after a restore.
 
 use super::bridge::with_keep_alive;
 use super::cursor::{Cursor, outside_since};
@@ -13,14 +14,14 @@ use crate::ledger::{Ledger, LedgerStatus};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Comeback {
-    /// The accounts have not come back since the changeover of the tables.
+    /// The accounts have not become externally held again since the changeover that the tables record.
     None,
     Corrected,
     /// The ledger may hold money that the book has, too, or the take-over had not ended. Nothing is changed.
     NeedsOperator,
 }
 
-/// Corrects the accounts if they have come back. The cursor must be locked.
+/// Corrects the accounts if they are externally held again. The cursor must be locked.
 pub async fn follow(
     ledger: &Ledger,
     database: &mut Connection,

@@ -1,4 +1,4 @@
-//! `confirm-id`: the operator says that the book has followed an id that has changed hands.
+//! `confirm-id`: the operator confirms that the book maps a freed id to its new holder, or to nobody.
 
 use super::account::IdState;
 use super::cursor::Cursor;

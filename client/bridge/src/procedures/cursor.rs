@@ -1,7 +1,7 @@
-//! The row that says how far the tables and the book are.
+//! The cursor: the database row that records how far the feed is booked.
 //!
-//! Every transaction that writes begins with [`Cursor::lock`] and ends with [`Cursor::commit`]. The lock serializes the
-//! transactions of all bridges, so each sees what the previous one has done.
+//! Every transaction that writes begins with [`Cursor::lock`] and ends with [`Cursor::commit`]. The lock
+//! serializes the transactions of all bridges, so each sees what the previous one has done.
 
 use super::database::{Connection, Parameter, Row, no_tables};
 use super::plan::Phase;
@@ -35,7 +35,7 @@ pub struct Cursor {
     references: i64,
 }
 
-/// The time since which the accounts have their keeper, as the cursor stores it.
+/// The time of the last changeover, in milliseconds, as the cursor stores it.
 pub fn outside_since(status: &LedgerStatus) -> i64 {
     millis(status.since()).cast_signed()
 }
@@ -62,12 +62,14 @@ impl Cursor {
         check_version(version).map(|()| cursor)
     }
 
-    /// Does the same for tables that have the columns of this version, but maybe not their values. Returns their version, too.
+    /// Like `lock`, but also accepts tables of an older version that already have this version's columns.
+    /// Returns their version, too.
     pub async fn lock_any_version(database: &mut Connection, province: &str) -> Result<(Cursor, i64)> {
         database.begin().await?;
         let found = Cursor::select(database, province, &format!("{} FOR UPDATE", Cursor::SELECT)).await?;
         if database.dialect() == Dialect::Mysql {
-            // `commit` replaces this state. So others see it only if a procedure commits, which PostgreSQL forbids.
+            // `commit` overwrites this state, so it persists only if a procedure commits early. PostgreSQL
+            // forbids that.
             let sql = "UPDATE gongji_cursor SET state = ? WHERE id = 1";
             database.query(sql, &[Parameter::Text(Phase::PartlyBooked.word())]).await?;
         }
@@ -112,12 +114,12 @@ impl Cursor {
         format!("{prefix}:{index}:{}", self.new_serial())
     }
 
-    /// The index at which `gongji_accounts` is true.
+    /// The log index that `gongji_accounts` reflects.
     pub fn as_of(&self) -> i64 {
         (self.next_index - 1).max(self.taken_index)
     }
 
-    /// Lets the tables belong to a cluster.
+    /// Records the cluster and the ledger to which the tables belong.
     pub fn join(&mut self, status: &LedgerStatus) {
         self.cluster.clone_from(&status.cluster);
         self.ledger.clone_from(&status.ledger);
@@ -128,7 +130,8 @@ impl Cursor {
         self.cluster == status.cluster || self.cluster == status.ledger || self.ledger == status.ledger
     }
 
-    /// True if a restore has made this cluster after that of the tables. The ids of restored clusters begin with the time.
+    /// True if the cluster of `status` is a later restore of the tables' ledger. The ids of restored clusters
+    /// begin with a timestamp.
     pub fn is_succeeded_by(&self, status: &LedgerStatus) -> bool {
         let is_restored = status.cluster != status.ledger;
         self.has_ledger_of(status)

@@ -1,4 +1,4 @@
-//! Asks the database about the ways in which it could lose a freeze that it has confirmed.
+//! Checks the database for settings under which it could lose a committed freeze.
 
 use super::database::Connection;
 use crate::error::{BridgeError, Exit, Result};
@@ -7,7 +7,7 @@ use program::i18n::Message;
 use program::message;
 use std::collections::BTreeMap;
 
-/// Whether a standby for which commits do not wait may replace the database. Only the operator knows that.
+/// Whether an asynchronous standby may replace the database. Only the operator knows that.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Failover {
     Possible,

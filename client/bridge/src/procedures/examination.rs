@@ -18,7 +18,7 @@ use proto::amount::format_signed;
 
 /// The number of binary digits of the largest amount that can be measured. That is more than a million yuan.
 const AMOUNT_BITS: u32 = 27;
-/// The beginnings of the references of a usual call, and of one to which blocks and the floor apply.
+/// The reference prefixes of an ordinary call, and of an application, to which blocks and the floor apply.
 const USUAL: &str = "gongji:K";
 const APPLICATION: &str = "gongji:A:check";
 
@@ -195,7 +195,8 @@ impl<'a> Examination<'a> {
         self.database.roll_back().await
     }
 
-    /// A closed account declines applications, and books everything else. It needs no money, because a refund comes first.
+    /// Checks that a closed account declines applications, and books everything else. It needs no money,
+    /// because the test starts with a refund.
     async fn try_closed_account(&mut self) -> Result<()> {
         self.database.begin().await?;
         let calls =

@@ -1,8 +1,8 @@
 //! Follows the feed into the database, and retries after errors.
 //!
-//! A transaction books the events that have arrived, and makes the calls that are due. Once a tick, another one retries
-//! accounts that are in trouble, and a third reads what still waits in the tables, such as the requests of a bridge that
-//! has died.
+//! One transaction books the events that have arrived, and makes the calls that are due. Once per tick, a
+//! second one retries failed calls, and a third reads the pending work in the tables, such as the requests of
+//! a bridge that has died.
 
 use super::account::{Account, IdState, Obstacle, TAKE_OVER_PREFIX, Trouble};
 use super::agenda::Agenda;
@@ -27,7 +27,7 @@ use tokio::time::sleep;
 
 /// The number of accounts with due calls from which no further events are booked.
 const MAX_DUE_ACCOUNTS: usize = 2 * MAX_BATCH_EVENTS;
-/// The size below which only errors make a transaction smaller.
+/// Running out of time shrinks a batch to this size at most. Only errors shrink it further.
 const SMALL_BATCH: usize = 64;
 /// The backoff after an error. It doubles with each further one.
 const MIN_BACKOFF: Duration = Duration::from_millis(20);
@@ -79,7 +79,7 @@ pub async fn follow(
 
 enum SessionEnd {
     Done,
-    /// The cluster, or the keeper of the accounts, is not that of the beginning of the session.
+    /// The cluster has changed, or a changeover has happened, since the session began.
     LedgerChanged,
 }
 
@@ -94,9 +94,10 @@ struct Follower<'a> {
     progress: Progress,
     /// The persons whose calls the open transaction has made.
     called: Vec<String>,
-    /// The persons for whose calls a transaction has failed. The next one marks these calls instead of making them.
+    /// The persons whose calls have made a transaction fail. The next transaction marks those calls as
+    /// aborted instead of making them.
     suspects: Vec<String>,
-    /// The time since which only accounts in trouble are left.
+    /// The time since which every remaining call has been tried at least once.
     idle_since: Option<Instant>,
     /// The number of errors in a row.
     failures: u32,
@@ -134,7 +135,8 @@ impl Follower<'_> {
         }
     }
 
-    /// Connects, and follows a restore or a return of the accounts. Returns the connection, the status and the next index.
+    /// Connects, and corrects the accounts if the ledger was restored or they are externally held again.
+    /// Returns the connection, the status and the next index.
     async fn connect(&mut self) -> Result<(Connection, LedgerStatus, i64)> {
         let Bridge { ledger, monitor, .. } = self.bridge;
         let mut database = self.bridge.database().await?;
@@ -165,7 +167,7 @@ impl Follower<'_> {
     async fn session(&mut self, is_done: &impl Fn(&Progress) -> bool) -> Result<SessionEnd> {
         let (database, status, next_index) = self.connect().await?;
         match self.work(database, &status, next_index, is_done).await {
-            // A restore and a return of the accounts end the feed with an error. The next session follows them.
+            // A restore or a new changeover ends the feed with an error. The next session handles both.
             Err(error) if error.exit == Exit::WrongState => {
                 let has_changed = has_changed(&status, &self.bridge.ledger.status().await?);
                 if has_changed { Ok(SessionEnd::LedgerChanged) } else { Err(error) }
@@ -183,7 +185,8 @@ impl Follower<'_> {
     ) -> Result<SessionEnd> {
         let Bridge { ledger, monitor, .. } = self.bridge;
         let mut inbox = Inbox::open(&ledger.client, next_index);
-        // After a failure, an empty transaction before the feed's first page would pass for a recovery.
+        // After a failure, wait for the feed's first page. Otherwise an empty transaction would look like a
+        // recovery.
         inbox.fill(Instant::now() + self.tick * u32::from(self.failures > 0)).await?;
         let mut next_tick = Instant::now();
         loop {
@@ -289,7 +292,8 @@ impl Follower<'_> {
                 call.obstacle = Some(Obstacle::Trouble(Trouble::Aborted));
             }
         }
-        // Somebody waits for an application. Otherwise the calls go in the order of the ids, which keeps deadlocks rare.
+        // Applications go first, because a donor is waiting. Otherwise the calls go in the order of the ids,
+        // which keeps deadlocks rare.
         let due: HashSet<&String> = due.iter().collect();
         let accounts = batch.plan.accounts.iter();
         let mut ready: Vec<_> =
@@ -320,7 +324,7 @@ impl Follower<'_> {
         Ok(())
     }
 
-    /// Makes the calls of accounts that were in trouble. Returns true if the book has answered all that were made.
+    /// Retries calls that have failed. Returns true if the book has answered all that were made.
     async fn retry(&mut self, database: &mut Connection, status: &LedgerStatus) -> Result<bool> {
         let mut cursor = self.lock(database, status).await?;
         let mut candidates = self.agenda.troubled.take(self.batch_size);
@@ -335,8 +339,8 @@ impl Follower<'_> {
         Ok(made.is_some_and(|made| made.troubles.is_empty()))
     }
 
-    /// Makes the calls of the first candidates, commits, and sends the requests that follow. Returns none if a call has
-    /// ended the transaction. The next one then stops the bridge if that was a commit.
+    /// Makes the calls of the first candidates, commits, and sends the resulting requests. Returns none if a
+    /// call has ended the transaction. If it did so with a commit, the next transaction stops the bridge.
     async fn call_and_commit(
         &mut self,
         database: &mut Connection,
@@ -370,7 +374,7 @@ impl Follower<'_> {
         Ok(Some(made))
     }
 
-    /// Reads what waits in the tables, and sends the requests among it.
+    /// Reads the pending work from the tables, and sends the pending requests to the ledger.
     async fn survey(&mut self, database: &mut Connection, status: &LedgerStatus) -> Result<()> {
         let cursor = self.lock(database, status).await?;
         let pending = outbox::read_pending(database, &mut self.progress).await?;
@@ -382,7 +386,8 @@ impl Follower<'_> {
         self.progress.next_index = cursor.next_index;
         self.progress.refused = waiting.refused;
         self.progress.waiting = waiting.refused + waiting.troubled;
-        // A command gives locked accounts, and the ledger's answers for uncovered ones, the time of a statement.
+        // A command waits up to one statement timeout for locked accounts, and for the ledger to answer
+        // changes of coverage.
         let is_idle = self.agenda.has_made_round() && waiting.untried == 0;
         self.idle_since = self.idle_since.or(Some(Instant::now())).filter(|_| is_idle);
         let is_settled = waiting.troubled == 0 && !self.outbox.is_sending_coverage();

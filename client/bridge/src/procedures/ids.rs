@@ -1,7 +1,8 @@
-//! Moves accounts between the rows of ids, as persons get and lose them. Nothing is read or written here.
+//! Moves accounts between ids as persons gain and lose them. This module does no I/O.
 //!
-//! A procedure learns only the id, and the book hears of a change at a time of its own. So all that belongs to a person
-//! leaves the row of an id that is freed, and no call is made with that id until an operator has confirmed it.
+//! A procedure receives only the id, and the book may learn of a change earlier or later than the ledger. So
+//! a person's data is moved off a freed id, and no call is made with that id until an operator has confirmed
+//! it.
 
 use super::account::{Account, IdState};
 use super::plan::{Application, Context, Plan, Share};
@@ -10,7 +11,7 @@ use crate::error::Result;
 use client::v1::event::Kind;
 use std::collections::BTreeMap;
 
-/// The record that returns from a join.
+/// The person who is split off when a join is undone.
 #[derive(Clone, Copy, Debug)]
 pub struct Returning<'a> {
     pub id: &'a str,
@@ -21,7 +22,8 @@ pub struct Returning<'a> {
 impl Plan {
     /// Takes an event that changes ids.
     pub(super) fn change_ids(&mut self, change: &Kind, index: i64, context: &Context<'_>) -> Result<()> {
-        // The take-over has put the ledger's figures under the ids that hold after this event.
+        // If the take-over came after this event, it has already stored the ledger's figures under the new
+        // ids.
         let is_listed = index <= context.taken_index;
         let take = if is_listed { Account::take_booked } else { Account::take_all_but_applications };
         match change {
@@ -59,7 +61,7 @@ impl Plan {
         self.move_account(former, person, Account::take_all_but_applications);
     }
 
-    /// Leaves nothing of a person under an id that the person loses.
+    /// Moves everything from an id that a person loses to the person's current id, and marks the id as freed.
     fn free(&mut self, id: &str, person: &str, index: i64, take: fn(&mut Account) -> Account) {
         self.move_account(id, person, take);
         self.move_account(id, person, Account::take_applications);
@@ -103,12 +105,12 @@ impl Plan {
         }
     }
 
-    /// The share of an id in a join that the bridge has booked.
+    /// What an id had before it was joined, if the bridge has booked that join.
     pub fn share(&self, id: &str) -> Option<Share> {
         self.shares.get(id).copied().flatten()
     }
 
-    /// Takes what a record has spent, and the calls that still wait for that, out of a joined account.
+    /// Splits a joined account: moves one person's spent amount and waiting calls back to that person's id.
     pub fn part(&mut self, person: &str, Returning { id, spent }: Returning<'_>) {
         // Without a share, the join was before the take-over, and the book has booked nothing of this.
         let opening = self.share(id).map_or(0, |share| share.spent + share.opening) - spent;
@@ -121,7 +123,8 @@ impl Plan {
         self.shares.extend([person, id].map(|id| (id.into(), None)));
     }
 
-    /// Undoes an event that a restore of the ledger has lost. The book may have followed it, so freed ids wait again.
+    /// Undoes an id change that a restore of the ledger has lost. The book may have applied it, so freed ids
+    /// need confirmation again.
     pub fn take_back(&mut self, change: &Kind) {
         match change {
             Kind::IdReplaced(ids) => {

@@ -19,7 +19,7 @@ const MAX_QUEUED_PAGES: usize = 16;
 pub struct Inbox {
     pages: mpsc::Receiver<Result<FeedPage>>,
     _reader: JoinSet<()>,
-    /// The events of the entries from `from` on, and before `next`.
+    /// The events of the log entries in `from..next`.
     events: Vec<FeedEvent>,
     from: i64,
     next: i64,
@@ -73,7 +73,7 @@ impl Inbox {
         !self.events.is_empty() || !self.pages.is_empty()
     }
 
-    /// Returns about so many events from the cursor on, in whole entries, and the index after them.
+    /// Returns about `count` events from `cursor` on, never splitting an entry, and the index after them.
     pub fn peek(&mut self, cursor: i64, count: usize) -> Result<(&[FeedEvent], i64)> {
         if cursor < self.from {
             return Err(BridgeError::new(Exit::InputOutput, message!("database: the cursor has gone back")));

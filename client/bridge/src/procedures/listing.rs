@@ -25,13 +25,14 @@ const PAGE_APPLICATIONS: usize = 1_000;
 pub enum Purpose {
     /// The book is right, and the quotas are frozen in it. The feed will bring the open applications.
     TakeOver,
-    /// The same, but the feed goes on after the list. Money that the ledger no longer holds stays frozen.
+    /// Like `TakeOver`, but the feed continues after the list. Money that the ledger no longer holds stays
+    /// frozen.
     TakeOverAgain,
-    /// The book has what the tables say, and gets the differences to the ledger.
+    /// The book matches the tables, and is corrected by their differences to the ledger.
     Correction,
 }
 
-/// Begins the list, and makes sure that it belongs to the status.
+/// Starts listing the accounts, and checks that the list matches the cluster, index and keeper of `status`.
 pub async fn open(ledger: &Ledger, status: &LedgerStatus) -> Result<BookAccounts> {
     let begin = async || ledger.client.book_accounts(&ledger.province).await.map_err(ledger_error);
     let mut list = begin().await?;
@@ -52,8 +53,8 @@ pub async fn open(ledger: &Ledger, status: &LedgerStatus) -> Result<BookAccounts
     Ok(list)
 }
 
-/// Lets the ledger write an entry. A list has the time of the last one, which in a quiet ledger is before the changeover.
-/// The entry is a debit of a person who does not exist, so it is refused and changes nothing.
+/// Makes the ledger write an entry. A list has the time of the last entry, which in an idle ledger is before
+/// the changeover. The entry is a debit of a person who does not exist, so it is refused and changes nothing.
 async fn advance_ledger_time(ledger: &Ledger) -> Result<()> {
     let nobody = RequestId::fresh();
     let debit = DebitAccount {
@@ -70,7 +71,7 @@ pub async fn next_page(
     database: &mut Connection,
     list: &mut BookAccounts,
 ) -> Result<Option<Vec<BookAccount>>> {
-    // Many pages may have nothing for the database.
+    // A keep-alive, because many pages in a row may cause no other statement.
     database.script("SELECT 1").await?;
     with_keep_alive(database, async { list.next().await.map_err(ledger_error) }).await
 }
@@ -105,7 +106,8 @@ pub async fn apply(
             listing.empty_unlisted(database).await?;
             return Ok(index);
         }
-        // Accounts were compared with the rows of somebody else. The next list finds each under its own id.
+        // Some accounts were compared with another person's rows. Roll back, move those rows to the right
+        // ids, and list again.
         database.script("ROLLBACK TO SAVEPOINT gongji_list").await?;
         free_missed_ids(database, listing.missed).await?;
     }
@@ -118,7 +120,7 @@ struct MissedId {
     person: String,
 }
 
-/// Moves what the tables have under freed ids to those who have lost them.
+/// Moves the rows under freed ids to the current ids of the persons who have lost them.
 async fn free_missed_ids(database: &mut Connection, mut missed: Vec<MissedId>) -> Result<()> {
     missed.sort_by_key(|missed| missed.freed.index);
     let ids = missed.iter().flat_map(|missed| [missed.freed.id.as_str(), &missed.person]);
@@ -138,7 +140,7 @@ async fn free_missed_ids(database: &mut Connection, mut missed: Vec<MissedId>) -
         match plan.share(&freed.id) {
             _ if !freed.join_undone => {}
             Some(share) => plan.part(person, Returning { id: &freed.id, spent: share.spent }),
-            // Or the join was before the take-over. An operator must look at the calls for both.
+            // The join was missed, or preceded the take-over. An operator must confirm both ids.
             None => plan.account(person).free_id(index),
         }
     }
@@ -201,7 +203,8 @@ impl Listing<'_> {
         batch.save(database).await
     }
 
-    /// Lets the freed ids wait that the tables do not know of, and collects those whose rows are the former holder's.
+    /// Marks the list's freed ids as freed in the tables. Ids whose rows still belong to the former holder go
+    /// to `missed` instead.
     async fn note_freed_ids(&mut self, database: &mut Connection, rows: &[BookAccount]) -> Result<()> {
         // A cursor that is ahead of the ledger does not say what the tables have seen.
         let booked_index = if self.cursor.as_of() <= self.index { self.cursor.as_of() } else { 0 };
@@ -272,7 +275,7 @@ impl Listing<'_> {
         Ok(())
     }
 
-    /// Deals with the accounts of the tables for which the list has nothing.
+    /// Empties the accounts that the tables have and the list lacks.
     async fn empty_unlisted(&mut self, database: &mut Connection) -> Result<()> {
         let sql =
             "SELECT person, listed_index FROM gongji_accounts WHERE person > ? ORDER BY person LIMIT 10000";

@@ -19,10 +19,11 @@ use tokio::task::JoinSet;
 
 /// The limit of requests of each kind that are read from the tables at once. Twice as many may be in flight.
 const MAX_PENDING_REQUESTS: usize = 2_000;
-/// The time after which a coverage is sent again if the feed does not show it. The ledger refuses it below rule level 6.
+/// The time after which a change of coverage is resent if the feed does not show it. The ledger refuses it
+/// below rule level 6.
 const COVERAGE_RETRY: Duration = Duration::from_secs(30);
 
-/// An account that had nothing to give when its debit was decided.
+/// An account whose debit the ledger has refused, because no money was available.
 #[derive(Clone, Debug)]
 pub struct EmptyAccount {
     pub person: String,
@@ -77,12 +78,13 @@ impl Outbox {
         }
     }
 
-    /// True while a coverage is on its way to the ledger.
+    /// True while a change of coverage is in flight.
     pub fn is_sending_coverage(&self) -> bool {
         self.in_flight.iter().any(is_coverage)
     }
 
-    /// Sends the requests that a transaction has made due. It must be committed: only then may the ledger hear of a freeze.
+    /// Sends the requests that follow from a transaction. Call it only after the commit, so that the ledger
+    /// never funds a freeze that could be rolled back.
     pub fn send_new(&mut self, batch: &Batch, status: &LedgerStatus) {
         let mut applications: Vec<_> = batch.plan.applications.iter().collect();
         applications.sort_by_key(|(_, application)| application.index);
@@ -161,7 +163,7 @@ fn request_for_application(
     }
 }
 
-/// Reads the oldest requests that are due, and records their numbers.
+/// Reads the oldest requests that are due, and records the counts in `progress`.
 pub async fn read_pending(database: &mut Connection, progress: &mut Progress) -> Result<Vec<LedgerRequest>> {
     let limit = [Parameter::Number(MAX_PENDING_REQUESTS as i64)];
     let sql = "SELECT application, state, reason FROM gongji_applications WHERE state IN ('frozen', 'declining') \

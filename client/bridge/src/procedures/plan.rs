@@ -19,7 +19,7 @@ words! {
         Frozen = "frozen",
         /// The book has refused, and the ledger must decline it.
         Declining = "declining",
-        /// Its time had passed when it was read.
+        /// It had already expired when the bridge read it.
         Late = "late",
         Funded = "funded",
         Declined = "declined",
@@ -51,7 +51,8 @@ words! {
     }
 }
 
-/// The error for accounts that are outside again without a hand-back, and that the bridge cannot correct by itself.
+/// The error for accounts that are externally held again without a hand-back, and that the bridge cannot
+/// correct by itself.
 pub fn missed_hand_back() -> BridgeError {
     let what = message!("the ledger has kept the accounts without a hand-back, and may have credited money");
     BridgeError::new(Exit::WrongState, what)
@@ -102,7 +103,7 @@ pub struct Share {
 pub struct Plan {
     pub accounts: BTreeMap<String, Account>,
     pub applications: BTreeMap<String, Application>,
-    /// The share of each id in a join. It is none once the join is undone.
+    /// The figures of each joined id just before the join. None once the join is undone.
     pub shares: BTreeMap<String, Option<Share>>,
 }
 
@@ -136,7 +137,7 @@ pub fn ended_application(event: &FeedEvent) -> Option<&str> {
     }
 }
 
-/// The ids that an event frees or parts, with those of the person who loses them.
+/// The ids that an event frees or splits off, and the id of the person who loses them.
 pub fn changed_ids(event: &FeedEvent) -> Vec<&str> {
     match kind(event) {
         Some(Kind::IdFreed(freed)) => vec![&freed.id, &freed.person],
@@ -179,7 +180,7 @@ impl Plan {
         self.accounts.entry(person.to_owned()).or_default()
     }
 
-    /// Takes the next event of the feed.
+    /// Applies the next event of the feed to the plan.
     pub fn read(&mut self, event: &FeedEvent, context: &mut Context<'_>) -> Result<()> {
         let index = event.index.cast_signed();
         let unfreeze = FrozenMoney::Unfreeze(index);
@@ -240,7 +241,7 @@ impl Plan {
         Ok(())
     }
 
-    /// Takes a new application, and asks for its freeze unless its time has passed.
+    /// Records a new application, and queues its freeze unless it has expired.
     pub fn open_application(&mut self, open: &OpenApplication<'_>, reference: String, now: SystemTime) {
         let &OpenApplication { id, donor, relation, amount, index, lapses_at } = open;
         let stage = if lapses_at.is_some_and(|at| at <= now) { Stage::Late } else { Stage::Waiting };
@@ -326,7 +327,8 @@ impl Plan {
         };
         if !posting.outside {
             *phase = Phase::Inside;
-            // A debit was on its way at the changeover. All that it took goes to the book.
+            // One of the bridge's debits was in flight at the changeover. Its whole amount is released to the
+            // book.
             if debit.is_some_and(|debit| debit.reference.starts_with(DEBIT_PREFIX)) {
                 let account = self.account(&posting.person);
                 let excess = account.apply_debit(amount, reference);

@@ -44,7 +44,7 @@ async fn resume(ledger: &Ledger, index: i64) -> Result<Resumption> {
     }
 }
 
-/// What lies between the tables and the feed.
+/// How the tables and the feed diverge.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Gap {
     /// The first index that the tables have, and the ledger has lost.
@@ -66,8 +66,8 @@ impl Gap {
     }
 }
 
-/// True if the differences between the tables and the ledger are what the book lacks. They are not in another ledger,
-/// after another changeover, or while the payments from before the take-over are not booked.
+/// True if the book can be corrected by the differences between the tables and the ledger. That is not so for
+/// another ledger, after another changeover, or while payments from before the take-over are not booked.
 pub fn can_correct(cursor: &Cursor, status: &LedgerStatus) -> bool {
     let has_our_changeover = if status.is_externally_held() {
         outside_since(status) == cursor.outside_since

@@ -26,7 +26,8 @@ pub async fn columns(database: &mut Connection, name: &str) -> Result<Vec<String
     Ok(rows.iter().map(|row| row.text(0).to_lowercase()).collect())
 }
 
-/// Adds the columns that the tables of version 1 lack. Each statement is whole or not done, so this may run again.
+/// Adds the columns that the tables of version 1 lack. Each statement is atomic, so this is safe to run
+/// again.
 async fn add_columns(database: &mut Connection) -> Result<()> {
     let dialect = database.dialect();
     let word = match dialect {

@@ -187,7 +187,7 @@ async fn read_applications(database: &mut Connection, ids: &[&str]) -> Result<BT
 
 /// The applications that have not ended in the tables, by donor.
 pub async fn unended_applications(database: &mut Connection) -> Result<BTreeMap<String, Vec<String>>> {
-    // Each half has an index in PostgreSQL.
+    // Two queries, so that PostgreSQL can use a partial index for each.
     let sql = "SELECT person, application FROM gongji_applications WHERE state IN ('frozen', 'declining') \
          UNION ALL SELECT person, application FROM gongji_applications WHERE state IN ('waiting', 'late')";
     let mut unended: BTreeMap<String, Vec<String>> = BTreeMap::new();
@@ -254,7 +254,8 @@ impl Batch {
         Ok(Batch { before: plan.accounts.clone(), plan })
     }
 
-    /// Does the same, and reads all that the tables have under some ids that change hands.
+    /// Like `load`, and also reads the open applications and the join figures of `ids`, which are about to
+    /// change owners.
     pub async fn load_with_ids(
         database: &mut Connection,
         applications: &[&str],
@@ -275,7 +276,7 @@ impl Batch {
         Ok(batch)
     }
 
-    /// True if an account was in trouble when it was read.
+    /// True if the account's first call had failed when the batch was loaded.
     pub fn was_troubled(&self, person: &str) -> bool {
         self.before.get(person).is_some_and(Account::is_troubled)
     }
@@ -365,7 +366,7 @@ impl Batch {
     }
 }
 
-/// The first column of a statement that takes the last person of the page before.
+/// Reads one page of person ids. `sql` takes `after`, the last id of the previous page, as its parameter.
 pub async fn persons(database: &mut Connection, sql: &str, after: &str) -> Result<Vec<String>> {
     Ok(database.query(sql, &[Parameter::Text(after)]).await?.iter().map(|row| row.text(0)).collect())
 }

@@ -1,4 +1,5 @@
-//! Gives the tables of version 1 what version 2 needs: references that differ, and what each account has spent.
+//! Upgrades the tables from version 1 to 2: makes references unique, and computes what each account has
+//! spent.
 
 use super::bridge::with_keep_alive;
 use super::cursor::{Cursor, VERSION, outside_since};
@@ -18,7 +19,7 @@ use std::collections::BTreeMap;
 /// The effect of a row of `gongji_postings` on what was spent.
 const SPENT: &str = "CASE WHEN kind IN ('SPENT', 'PAID_OUT', 'SENT') THEN amount \
      WHEN kind IN ('GIVEN_BACK', 'RECEIVED', 'CREDITED') THEN -amount ELSE 0 END";
-/// Its effect on the money that the book has handed to the ledger.
+/// The effect of such a row on the money that the book has handed to the ledger.
 const HANDED: &str = "CASE kind WHEN 'FUNDED' THEN amount WHEN 'DEBITED' THEN -amount ELSE 0 END";
 /// The number of accounts that are changed at once.
 const PAGE_ACCOUNTS: usize = 1_000;
@@ -72,7 +73,8 @@ async fn renumber_calls(database: &mut Connection, cursor: &mut Cursor) -> Resul
         let mut batch =
             Batch::load(database, &[], &Vec::from_iter(persons.iter().map(String::as_str))).await?;
         for call in batch.plan.accounts.values_mut().flat_map(|account| &mut account.calls) {
-            // Only the unfreeze of an application could wait with the reference of its freeze.
+            // In version 1, the unfreeze of an application had the reference of its freeze. No other waiting
+            // call has that prefix.
             call.reference =
                 format!("{}:{}", call.reference.replace("gongji:A:", "gongji:U:"), cursor.new_serial());
         }

@@ -1,4 +1,5 @@
-//! What a request must pass before it is answered: it comes from the desk's own page, from a member of staff, and in time.
+//! The checks for every request: it must come from the desk's own page and a member of staff, and its body
+//! must arrive in time.
 
 use crate::desk::{Desk, STATUS_CLASSES};
 use crate::error::{Error, Forbidden, Result};

@@ -1,4 +1,4 @@
-//! The addresses of items.
+//! The routes for items.
 
 use super::guard::{Json, malformed_request};
 use crate::desk::Desk;
@@ -19,7 +19,8 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 use uuid::Uuid;
 
-/// The age up to which an item is listed that a restore of the ledger has undone, and that is not done again.
+/// The maximum age of the items in the list `lost`: those that a restore of the ledger has undone, and that
+/// are not done again.
 const LOST_LISTED_FOR: Duration = Duration::from_secs(45 * 86_400);
 
 /// The body of an action.
@@ -56,7 +57,7 @@ pub async fn show(
     Ok(json_response(&desk.workflow.show(parse_id(&id)?, &viewer).await?.to_json(&viewer)))
 }
 
-/// The same with new forecasts, for whoever is about to decide on it.
+/// Shows an item with fresh dry runs, for whoever is about to decide on it.
 pub async fn forecast(
     State(desk): State<Arc<Desk>>,
     Extension(viewer): Extension<Clerk>,

@@ -17,12 +17,12 @@ const DEADLINE: Duration = Duration::from_secs(10);
 /// The beginnings of the paths that pages ask for.
 const RECORDS: &str = "activity applications areas bills cases cluster decisions holds institutions months offers payments persons \
     policy proofs provinces refunds relations server";
-/// The lists of a whole office below these, which no page needs.
+/// The bulk lists below those paths. No page needs them, so they are blocked.
 const BULK: [&str; 3] = ["accounts", "aid", "book-accounts"];
 /// The list of a whole office that only its supervisors read.
 const SUPERVISED: &str = "lowered-bills";
 
-/// No header of the browser goes to the node, so nobody can choose another name.
+/// Forwards a query to the nodes. It drops the browser's headers, so nobody can act under another name.
 pub async fn pass_on(
     State(desk): State<Arc<Desk>>,
     Extension(clerk): Extension<Clerk>,
@@ -38,7 +38,7 @@ pub async fn pass_on(
         clerk.require_any(SUPERVISORS)?;
     }
     identity_number::refuse_in(&path)?;
-    // A node has made the token of a page, whose digits may look like anything.
+    // Skip the page token: a node has made it, and its digits may look like an identity number.
     let parameters = address.query().unwrap_or_default().split('&');
     for parameter in parameters.filter(|parameter| !parameter.starts_with("page_token=")) {
         identity_number::refuse_in(&decode(parameter))?;
@@ -47,7 +47,7 @@ pub async fn pass_on(
     let client = desk.client.on_behalf_of(&clerk.ledger_name()).within(DEADLINE);
     let target = address.path_and_query().map_or(address.path(), |target| target.as_str());
     let (head, body) = client.get_json(target).await?.into_parts();
-    // A node that does not know the desk says nothing about whether the person is signed in.
+    // A 401 means that the node rejects the desk, not that the person is signed out.
     let status = if head.status == StatusCode::UNAUTHORIZED { StatusCode::BAD_GATEWAY } else { head.status };
     let mut response = (status, body).into_response();
     if let Some(media_type) = head.headers.get(header::CONTENT_TYPE) {

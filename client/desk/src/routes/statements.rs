@@ -1,4 +1,4 @@
-//! The addresses of statements.
+//! The routes for statements.
 
 use crate::desk::Desk;
 use crate::error::{Error, Result, json_response};
@@ -12,7 +12,7 @@ use statement::data::Owner;
 use statement::payees::Warning;
 use std::sync::Arc;
 
-/// Answers with a file of the office of whoever asks.
+/// Answers with a statement file for the clerk's office.
 pub async fn download(
     State(desk): State<Arc<Desk>>,
     Extension(clerk): Extension<Clerk>,
@@ -21,7 +21,7 @@ pub async fn download(
     clerk.require_any(&[Role::Finance, Role::Approver, Role::Auditor])?;
     let kind = Kind::of(&file).ok_or_else(Error::not_found)?;
     let month = wire::month_from_proto("month", &month).map_err(|_| Error::not_found())?;
-    // The nation owes nothing, and has no statement.
+    // The national agency owes nothing, and has no statement.
     let owner = Owner::from_code(&clerk.office.to_string()).ok_or_else(Error::not_found)?;
     let client = desk.client.on_behalf_of(&clerk.ledger_name());
     let job = Job { client, month, owner, kind };
@@ -30,7 +30,8 @@ pub async fn download(
     Ok(download.into_response())
 }
 
-/// What that office owes its institutions for a closed month, and those that it should not simply pay.
+/// What the clerk's office owes its institutions for a closed month, with warnings about those to check
+/// before paying.
 pub async fn payees(
     State(desk): State<Arc<Desk>>,
     Extension(clerk): Extension<Clerk>,

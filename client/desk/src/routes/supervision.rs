@@ -1,4 +1,4 @@
-//! The addresses that show an office's work, and the risk report.
+//! The routes that show an office's work, and the risk report.
 
 use super::guard::{Json, malformed_request};
 use crate::desk::Desk;
@@ -58,7 +58,7 @@ impl Filter {
     }
 }
 
-/// Everybody may look for one piece of work. Only supervisors list it all.
+/// Searches for items. Everybody may search by a term, but only supervisors may list all items.
 pub async fn search(
     State(desk): State<Arc<Desk>>,
     Extension(viewer): Extension<Clerk>,

@@ -37,10 +37,10 @@ const DRAFTS: TableDefinition<u128, ()> = TableDefinition::new("drafts");
 const OPEN: TableDefinition<u128, ()> = TableDefinition::new("open");
 /// The items that are no drafts, by the login of their maker.
 const BY_MAKER: TableDefinition<(&str, u128), ()> = TableDefinition::new("by_maker");
-/// The same, by their search terms. It is built again from format 1.
+/// The items that are not drafts, by their search terms. It is rebuilt when a file of format 1 is upgraded.
 const BY_TERM: TableDefinition<(&str, u128), ()> = TableDefinition::new("by_term");
 
-/// The items that were made in some time, and have a term if one is given.
+/// A search for the items that were made in a time range, and have `term` if it is given.
 #[derive(Clone, Default)]
 pub struct Search {
     pub term: Option<String>,
@@ -50,7 +50,7 @@ pub struct Search {
     pub before: Option<ItemId>,
 }
 
-/// Some items, the newest first. More may follow even if it is empty.
+/// One page of items, the newest first. More pages may follow even if it is empty.
 pub struct Page {
     pub items: Vec<Item>,
     pub next: Option<ItemId>,
@@ -168,7 +168,7 @@ impl ItemFile {
         let changes = changes_in(&transaction)? + 1;
         transaction.open_table(CHANGES)?.insert((), changes)?;
         transaction.commit()?;
-        // After an error, the older mark is still true.
+        // An error is harmless, because the mark may lag behind the store.
         self.mark.write(changes).ok();
         Ok(())
     }

@@ -1,6 +1,7 @@
-//! The certificates that the desk refuses. The store remembers them, so that an older list lifts nothing.
+//! The certificates that the desk refuses. The store remembers them, so that an older revocation list cannot
+//! make one valid again.
 //!
-//! A revocation is for good. A hold ends when its authority issues a later list without it.
+//! A revocation is permanent. A certificate hold ends when its authority issues a later list without it.
 
 use super::database::FileResult;
 use program::tls::RevocationList;
@@ -10,8 +11,8 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 /// For the issuer and the serial number of each certificate, the earliest time of a list that lifts the entry.
 const REVOCATIONS: TableDefinition<&[u8], i64> = TableDefinition::new("revocations");
-/// The entries of 0.6.0, among which holds and those of unverified lists cannot be told from the others. They become holds that
-/// only a list from after the upgrade lifts.
+/// The entries of 0.6.0, which do not distinguish revocations from holds or from entries of unverified lists.
+/// They become holds that only a list issued after the upgrade lifts.
 const UNCLASSIFIED: TableDefinition<&[u8], ()> = TableDefinition::new("revoked");
 /// The time of an entry that no list lifts.
 const NEVER: i64 = i64::MAX;

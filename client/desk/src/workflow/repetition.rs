@@ -1,8 +1,10 @@
-//! Sends the items again that a restore of the ledger has undone, and then ticks the desk off its province's checklist.
+//! Resends the items that a restore of the ledger has undone, and then reports the desk as done on its
+//! province's checklist.
 //!
-//! Each such item is stored as lost before anything is sent, and is released with new request ids like any other. So it is sent
-//! again once, whenever the desk is killed. The items of a person keep their order. One that would end otherwise than the first
-//! time waits until all provinces have their bills back, for a day at most.
+//! Each such item is stored as lost before anything is sent, and is released with new request ids like any
+//! other. So it is resent exactly once, even if the desk is killed. The items of a person keep their order.
+//! An item whose result would differ from the first one waits until all provinces have resent their lost
+//! bills, for a day at most.
 
 use super::Workflow;
 use crate::error::{Error, Result};
@@ -25,9 +27,11 @@ use tokio::sync::Mutex;
 const IDLE_INTERVAL: Duration = Duration::from_secs(5);
 const BUSY_INTERVAL: Duration = Duration::from_secs(1);
 const QUERY_DEADLINE: Duration = Duration::from_secs(5);
-/// The time before a loss from which items are looked at. They wait for a week at most, are sent for a day, and clocks differ.
+/// Items made up to this long before a loss are examined. An item waits for a week at most and is sent for a
+/// day at most, and clocks differ.
 const LOOK_BACK: Duration = Duration::from_secs(9 * 86_400);
-/// The time before a loss from which the answer to an application may be in it, with a margin for clocks.
+/// If an application was sent up to this long before a loss, its answer may have been lost. It includes a
+/// margin for clocks.
 const FUNDING_LOOK_BACK: Duration = Duration::from_secs(2 * 86_400);
 /// The login under which the desk asks and reports for itself.
 const LOGIN: &str = "catch-up";
@@ -49,9 +53,9 @@ pub struct Repetition {
 struct Progress {
     /// Its time. None if there was none.
     restored_at: Option<Timestamp>,
-    /// What it and recent ones before it have lost.
+    /// What that restore and other recent ones have lost.
     loss: Loss,
-    /// The items that they may have touched.
+    /// The items that those losses may affect.
     items: Vec<ItemId>,
     is_reported: bool,
 }
@@ -62,7 +66,8 @@ impl Repetition {
         Repetition { client, office, name, not_repeated, progress: Mutex::default() }
     }
 
-    /// Asks the ledger for a new restore, and marks the items that it has undone. They then keep clerks from doing the same again.
+    /// Asks the ledger whether there is a new restore, and marks the items that it has undone as lost. They
+    /// then keep clerks from entering the same work again.
     pub async fn notice(&self, workflow: &Workflow) -> Result<()> {
         let province = self.office.province().map(|code| code.to_string()).unwrap_or_default();
         let restore = self.client.restore_in(&province).await?.value;
@@ -189,7 +194,8 @@ fn has_waited_enough(item: &Item) -> bool {
     item.lost_at.and_then(|time| time.elapsed().ok()).is_some_and(|age| age > MAX_WAIT_FOR_BILLS)
 }
 
-/// Releases an item again. One that would cost the patient other cash is left to the clerk.
+/// Releases an item again. If the patient would owe a different amount of cash, the step is skipped and left
+/// to the clerk.
 fn release(mut item: Item, prospect: Prospect) -> Item {
     if prospect == Prospect::OtherCash {
         item.steps[0].result = Some(results::skipped(item.steps[0].call().0));
@@ -214,8 +220,9 @@ async fn find_touched(workflow: &Workflow, loss: &Loss) -> Result<Vec<ItemId>> {
     Ok(touched.into_iter().collect())
 }
 
-/// Only lists the items that a loss has undone, if the desk is ticked off already. Somebody has then given their word for it, or
-/// its store is an older copy. Either way, the work may have been done again. Returns the items that were lost before.
+/// Marks the items that a loss has undone as withdrawn, without resending them. This is for a desk that the
+/// checklist already shows as done: somebody has confirmed that by hand, or its store is an older copy.
+/// Either way, the work may have been redone. Returns the items that are still lost or being sent.
 async fn list_undone(
     workflow: &Workflow,
     loss: &Loss,
@@ -241,14 +248,14 @@ fn unsent(workflow: &Workflow) -> impl Iterator<Item = ItemId> {
     workflow.store.open_items().into_iter().filter(|item| item.state != State::Waiting).map(|item| item.id)
 }
 
-/// Brings an item's state up to what the restored ledger has.
+/// Updates an item's state to match the restored ledger.
 async fn follow(workflow: &Workflow, loss: &Loss, item: Item) -> Result<Item> {
     let is_undone = loss.has_undone(&item);
     let funding =
         if is_undone { Funding::Unchanged } else { loss.funding(&workflow.client(), &item).await? };
     let is_repeated = item.steps[0].lost_result.is_some();
     let has_lapsed = funding == Funding::Lapsed && !(is_repeated && has_waited_enough(&item));
-    // The wait of an application that lapses again and again counts from its loss.
+    // If an application keeps lapsing, its waiting time still counts from the original loss.
     let lost_at = item.lost_at.filter(|_| !is_undone && is_repeated).unwrap_or_else(SystemTime::now);
     if is_undone || has_lapsed {
         let loss = loss.clone();
@@ -267,6 +274,7 @@ async fn follow(workflow: &Workflow, loss: &Loss, item: Item) -> Result<Item> {
         };
         item = workflow.change(&item, reopen).await?;
     }
-    // An application that lapses meanwhile must not pass for one that the book has answered.
+    // Leave an open application as it is: if it lapses meanwhile, it must not look as if the book had
+    // declined it.
     if funding == Funding::Open { Ok(item) } else { Ok(workflow.with_answers(vec![item]).await?.remove(0)) }
 }

@@ -1,6 +1,8 @@
-//! Recognizes a platform's refusal to cancel a settlement a second time. No code tells it from other refusals.
+//! Recognizes a platform's refusal to cancel a settlement a second time. No error code distinguishes it from
+//! other refusals.
 //!
-//! A wrong "yes" would refund the aid of a settlement that stands. So the text must plainly say it of the settlement.
+//! A false positive would refund the aid of a valid settlement. So the text must say plainly that this
+//! settlement is already cancelled.
 
 /// The ways to say "is cancelled already".
 const PHRASES: [&str; 4] = ["已撤销", "已被撤销", "已经撤销", "已经被撤销"];
@@ -8,7 +10,7 @@ const PHRASES: [&str; 4] = ["已撤销", "已被撤销", "已经撤销", "已经
 const SUBJECTS: [&str; 3] = ["结算", "交易", "单据"];
 /// The words that may stand between the settlement's name and the phrase, beside ids and punctuation.
 const FILLERS: [&str; 8] = ["信息", "记录", "数据", "状态", "单", "号", "为", "的"];
-/// The words that negate the phrase, make it one of several causes, or turn it to another transaction.
+/// The words that negate the phrase, make it one of several causes, or make it refer to another transaction.
 const DOUBTS: [&str; 22] = [
     "未",
     "没",

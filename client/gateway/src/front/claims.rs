@@ -1,7 +1,8 @@
-//! Passes a hospital's claim (3203) without its aid, or not at all.
+//! Forwards a hospital's claim (3203) with its aid subtracted, or refuses it.
 //!
-//! The platform pays what a claim says, and the area pays the aid by the monthly statement. Aid that stays in a claim is
-//! therefore paid twice. No patient waits for a claim, so the gateway refuses one whose aid it does not know.
+//! The platform pays what a claim says, and the area pays the aid by the monthly statement. Aid that stays in
+//! a claim is therefore paid twice. No patient waits for a claim, so the gateway refuses one whose aid it
+//! does not know.
 
 use super::reconciliation::{Correction, subtract_from_sums, warn_of_gaps};
 use super::sums::{AidSum, sum_aid};
@@ -15,11 +16,11 @@ use crate::{book, clock};
 
 /// The longest period of a claim.
 const MAX_CLAIM_DAYS: usize = 366;
-/// The last days in which an institution must have had no aid, if the period of its claim cannot be read.
+/// If a claim's period cannot be read, the institution must have had no aid in this many recent days.
 const RECENT_DAYS: u32 = 92;
 /// The limit of the claims of unlisted institutions that are examined at once. Anybody can send them.
 pub const MAX_UNLISTED_CLAIMS: usize = 4;
-/// The step that is left to a hospital whose claim the gateway can never correct.
+/// The advice for a hospital whose claim the gateway can never correct.
 const CLAIM_AT_PLATFORM: &str = "请在医保平台上按平台的结算记录申报";
 
 impl Front {
@@ -37,7 +38,8 @@ impl Front {
         Ok(answer)
     }
 
-    /// Refuses the claim of an institution without a section, unless it has no aid. The institution may have had one before.
+    /// Refuses the claim of an institution that the settings do not list, if it contains aid. The institution
+    /// may have been listed before.
     pub async fn check_unlisted_claim(&self, request: &Request) -> Result<(), GatewayError> {
         let _permit = self.unlisted_claims.try_acquire().map_err(|_| refusal("网关繁忙，请稍后重试"))?;
         let ledger = LedgerClient::new(&self.client, &request.institution);

@@ -1,5 +1,5 @@
-//! Asks whether a patient has donors, without the leader: at the node that has last answered, or at another one if that is
-//! not current.
+//! Checks whether a patient has donors, without the leader: at the own node and the one that answered last,
+//! or at the others if neither is up to date.
 
 use super::read_timeout::FAIL_FAST_TIMEOUT;
 use crate::person::Patient;
@@ -15,7 +15,8 @@ use std::time::{Duration, Instant};
 const OWN_NODE: usize = 0;
 /// The timeout of a search for a current node. It includes new connections to other provinces.
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(1);
-/// The interval of searches while they fail. Only the patient of that moment waits for one.
+/// The minimum time between searches while they fail, so that only one request per interval waits for a
+/// search.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The answer of one node for all ids of a patient.
@@ -34,7 +35,7 @@ pub struct DonorChecks {
     key_fingerprint: String,
     /// The node that has given the last current answer.
     last_node: AtomicUsize,
-    /// The time of the last search, unless that has found a node.
+    /// When the last search failed. None if it found a node.
     searched_at: Mutex<Option<Instant>>,
 }
 
@@ -49,15 +50,16 @@ impl DonorChecks {
         })
     }
 
-    /// A client that reads from the node of an answer alone.
+    /// A client that reads only from the node that answered `check`.
     pub fn node_of(&self, check: DonorCheck) -> &Client {
         &self.nodes[check.node]
     }
 
-    /// Returns a current answer if any node gives one, or else the own node's stale one. A node gives none if it is down,
-    /// empty, catching up or removed, or if the ledger has another key.
+    /// Returns an up-to-date answer if any node gives one, or else the own node's stale answer. A node does
+    /// not answer if it is down, empty, catching up or removed, or if the ledger has another person key.
     pub async fn check(&self, patient: &Patient) -> Option<DonorCheck> {
-        // The own node is nearest. So it answers first once it is back, and nobody waits for it until then.
+        // The own node is nearest, so it wins the race when it is up. When it is down, the other node answers
+        // without delay.
         let usual = BTreeSet::from([OWN_NODE, self.last_node.load(Ordering::Relaxed)]);
         let mut check = self.ask_at_once(usual, patient, FAIL_FAST_TIMEOUT).await;
         if check.is_none_or(|check| check.is_stale) {
@@ -69,7 +71,7 @@ impl DonorChecks {
         check
     }
 
-    /// Asks all other nodes, unless that has just failed.
+    /// Asks all nodes except the own one, unless such a search has just failed.
     async fn search(&self, patient: &Patient) -> Option<DonorCheck> {
         match &mut *self.searched_at.lock() {
             Some(at) if at.elapsed() < SEARCH_INTERVAL => return None,

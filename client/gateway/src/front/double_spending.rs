@@ -11,13 +11,12 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::sync::Notify;
 
-/// The time between two checks.
 const CHECK_INTERVAL: Duration = Duration::from_secs(60);
 
-/// The provinces of the institutions that use this gateway.
+/// Tracks who keeps the accounts in each institution's province.
 #[derive(Debug, Default)]
 pub struct DoubleSpendingCheck {
-    /// True for each one whose accounts the ledger keeps.
+    /// For each province, whether the ledger keeps its accounts.
     provinces: Mutex<BTreeMap<String, bool>>,
     added: Notify,
 }

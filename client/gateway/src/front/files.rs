@@ -1,7 +1,9 @@
-//! The files of a reconciliation: the rows that a hospital sends (9101), and those that differ at the platform (9102).
+//! Reconciliation files: the rows that a hospital uploads (9101), and the differing rows that it downloads
+//! from the platform (9102).
 //!
-//! The same transactions carry other files, such as catalogues. The next message of a hospital may take another gateway, so a file
-//! is told by its first rows. All others pass as they are, and the ledger is not asked.
+//! The same transactions also carry other files, such as catalogues. A hospital's next message may go through
+//! another gateway, so a reconciliation file is recognised by its first rows alone. Other files are forwarded
+//! unchanged, without a ledger query.
 
 use super::reconciliation::{payment_by_setl_id, warn_uncertain};
 use super::rows::{Candidate, Columns, DIFFERENCE_COLUMNS, RowAid, UPLOAD_COLUMNS};
@@ -23,7 +25,7 @@ use std::collections::HashMap;
 const UNCLEAR_ROWS_MESSAGE: &str =
     "some rows pass as they are, because their amounts or their aid cannot be told";
 
-/// A file whose accounts were changed by the aid of each row.
+/// A file in which each row's account amount was adjusted by the row's aid.
 #[derive(Default)]
 struct AdjustedFile {
     /// The new archive. It is only written if there is aid.
@@ -35,7 +37,7 @@ struct AdjustedFile {
 }
 
 impl Front {
-    /// Passes the rows of a period (9101) without the aid.
+    /// Forwards an uploaded file of rows (9101) with the aid subtracted.
     pub(super) async fn upload(&self, exchange: &Exchange<'_>) -> Result<Answer, GatewayError> {
         if exchange.quirks().aid_beside_account {
             return self.forward(exchange).await;
@@ -43,7 +45,7 @@ impl Front {
         let file = exchange.request.input(&["fsUploadIn"]).ok().and_then(|sent| sent.bytes("in"));
         let adjusted = self.adjust(&exchange.ledger, file.unwrap_or_default().into(), UPLOAD_COLUMNS).await;
         let aid = adjusted.as_ref().map(|adjusted| adjusted.aid).map_err(Clone::clone);
-        // In a moment, the file can be sent without its aid.
+        // Memory is short only briefly, so let the hospital retry.
         if aid == Err(budget::exhausted()) {
             return Err(budget::exhausted());
         }
@@ -60,7 +62,7 @@ impl Front {
         Ok(answer)
     }
 
-    /// Shows the platform's amounts with the aid in a file of differing rows (9102).
+    /// Adds the aid to the platform's amounts in a downloaded file of differing rows (9102).
     pub(super) async fn download(
         &self,
         exchange: &Exchange<'_>,
@@ -100,7 +102,8 @@ impl Front {
         Ok(())
     }
 
-    /// Changes the accounts in a file by the aid of each row. A file that has no such rows has no aid.
+    /// Adjusts each row's account amount by the row's aid. A file that does not match `columns` is reported
+    /// as having no aid.
     async fn adjust(
         &self,
         ledger: &LedgerClient,
@@ -136,11 +139,11 @@ impl Front {
     }
 }
 
-/// The ledger's payment for a row.
 #[derive(Clone, Copy)]
 struct RowPayment {
     aid: i64,
-    /// True if it was refunded below rule level 5. Such a refund has left no id of the platform in the ledger.
+    /// True if the payment was refunded below rule level 5, where the ledger did not store the platform's id
+    /// for the refund.
     has_untracked_refund: bool,
 }
 
@@ -162,8 +165,8 @@ struct RowsWithAid {
 
 /// Finds the aid of each row. `payments` has an item for each candidate.
 fn rows_with_aid(candidates: Vec<Candidate>, payments: &[Option<RowPayment>]) -> RowsWithAid {
-    // The ledger cannot find the row of an untracked refund by its id. Its aid is that of the settlements with the same
-    // visit and fee, if they all agree. Otherwise, the visit has none in this map.
+    // The row of an untracked refund cannot be looked up by its id. It gets the aid of the settlements with
+    // the same visit and fee if they all agree. If they disagree, the visit maps to `None`.
     let settlements = || {
         let settlements = candidates.iter().zip(payments).filter(|(row, _)| !row.is_refund);
         settlements.map(|(row, payment)| {

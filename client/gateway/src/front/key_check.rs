@@ -45,7 +45,7 @@ impl KeyCheck {
     }
 }
 
-/// The refusal of a cancellation with aid by a gateway with another key.
+/// The error for cancelling a settlement with aid while the gateway's key differs from the ledger's.
 pub fn cancellation_needs_key() -> GatewayError {
     GatewayError::refused(
         "网关的人员密钥与共济账本不一致，含共济支付的结算暂不能撤销，本次未办理，请联系经办机构",

@@ -1,12 +1,13 @@
-//! The gateway in front of a platform.
+//! The gateway as a proxy in front of a platform.
 //!
-//! The platform settles first. Then the ledger pays what is left to pay in cash (`pay`). Undoing goes the other
-//! way round (`undo`). If the ledger refuses or cannot be reached, the share stays cash, because treatment never
-//! waits for aid. If the gateway is killed in between, the hospital has no answer and reverses the transaction
-//! (2601), which undoes both.
+//! The platform settles first. Then the ledger pays the share that the patient would otherwise pay in cash
+//! (`pay`). Undoing runs in the opposite order (`undo`). If the ledger refuses or cannot be reached, the
+//! patient pays cash, because treatment never waits for aid. If the gateway is killed in between, the
+//! hospital gets no answer and reverses the transaction (2601), which undoes both parts.
 //!
-//! The platform knows nothing of the aid. So the sums and files with which hospitals compare their books pass
-//! without it, and the answers get it back (`reconciliation`, `files`). A claim passes only without it (`claims`).
+//! The platform knows nothing of the aid. So the gateway subtracts it from the totals and files that
+//! hospitals send for reconciliation, and adds it to the answers (`reconciliation`, `files`). A claim is
+//! refused unless its aid can be subtracted (`claims`).
 
 mod already_cancelled;
 mod claims;
@@ -58,7 +59,7 @@ use undo::CancellationSettings;
 /// The interval of retries in the background while the ledger cannot be reached.
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
 
-// The numbers of the transactions that the gateway looks into, apart from those that move money.
+// The numbers (`infno`) of the transactions that the gateway inspects, besides those that move money.
 const PERSON_QUERY: &str = "1101";
 const SETTLEMENT_LIST: &str = "4101";
 const SETTLEMENT_QUERY: &str = "5203";
@@ -71,7 +72,7 @@ const SUMS_TRANSACTIONS: [&str; 2] = ["3201", "3202"];
 
 const CLAIM_WAITS: &str = "a claim is refused, because its aid is not known or cannot be subtracted";
 
-/// A platform with the ledger behind it.
+/// The proxy that adds aid to a platform's answers.
 #[derive(Debug)]
 pub struct Front {
     client: Client,
@@ -89,7 +90,6 @@ pub struct Front {
     unlisted_claims: Semaphore,
 }
 
-/// A hospital's request, with all that is needed to answer it.
 struct Exchange<'a> {
     request: &'a Request,
     /// The object in `input` about the patient.
@@ -101,8 +101,8 @@ struct Exchange<'a> {
 }
 
 impl Exchange<'_> {
-    /// Returns the head and the body of the request, with a changed object in `input`. Returns none if its signature
-    /// covers the body, and the gateway has no key for a new one.
+    /// Returns the request's head and body after applying `change` to the object `name` in `input`. Returns
+    /// none if the request's signature covers the body and the gateway has no key to sign it again.
     fn rewritten(
         &self,
         name: &str,
@@ -136,7 +136,7 @@ impl Exchange<'_> {
         self.member.map(|member| member.quirks).unwrap_or_default()
     }
 
-    /// The encoding of the gateway's texts in an answer that has none of its own.
+    /// The charset for text that the gateway adds to an answer whose own charset cannot be detected.
     fn charset(&self) -> Charset {
         match self.quirks().charset {
             Charset::Utf8 => Charset::of(&self.body.decoded),
@@ -181,12 +181,12 @@ impl Front {
         self.persons.key.fingerprint()
     }
 
-    /// The ledger's last answer about that key. None before the first one.
+    /// The last known status of the person key. None until the ledger has answered.
     pub fn key_status(&self) -> Option<KeyStatus> {
         self.key_check.status()
     }
 
-    /// Asks the ledger about that key, and about its rules.
+    /// Checks the ledger's person key and rule level again.
     pub async fn refresh_checks(&self) {
         let client = self.client.within(KEY_CHECK_TIMEOUT);
         tokio::join!(self.key_check.refresh(&client, &self.persons.key), self.rule_check.refresh(&client));
@@ -197,8 +197,8 @@ impl Front {
         self.double_spending.is_possible()
     }
 
-    /// Follows the ledger's key, and who keeps the accounts for these institutions and every other one that sends a request.
-    /// Never returns.
+    /// Periodically checks the ledger's key and rule level, and who keeps the accounts for these institutions
+    /// and for any other that sends a request. Never returns.
     pub async fn watch_ledger(&self, institutions: impl Iterator<Item = &String>) {
         institutions.for_each(|institution| self.double_spending.add_institution(institution));
         let watch_key = async {
@@ -249,7 +249,8 @@ impl Front {
         answer
     }
 
-    /// Passes the message of an institution without a section as it is. The ledger does nothing for it.
+    /// Forwards, unchanged and without aid, a message from an institution that has no section in the
+    /// settings.
     pub async fn pass_unlisted(
         &self,
         request: &Request,
@@ -329,7 +330,7 @@ impl Front {
         Ok(answer)
     }
 
-    /// Sends a request about money to the platform, though the gateway cannot read it.
+    /// Forwards a request about money that the gateway cannot parse, and reports an incident.
     async fn forward_unexamined(&self, exchange: &Exchange<'_>) -> Result<Answer, GatewayError> {
         report(
             Incident::Unexamined,
@@ -363,7 +364,7 @@ impl Front {
     }
 }
 
-/// Reports an answer that may concern aid, and passes although it is neither done nor refused.
+/// Reports an incident if an answer that may concern aid is neither a success nor a refusal.
 fn report_if_unread(request: &Request, answer: &Answer) {
     if answer.is_done() || answer.is_refused() {
         return;
@@ -404,7 +405,6 @@ fn refuse_if_not_sent(error: GatewayError) -> GatewayError {
     }
 }
 
-/// Retries some work in the background until it returns true.
 fn retry_in_background<F: Future<Output = bool> + Send>(work: impl Fn() -> F + Send + 'static) {
     tokio::spawn(Incidents::current().count_in(async move {
         loop {

@@ -1,4 +1,4 @@
-//! The ledger pays what the platform has left to pay in cash, or forecasts it.
+//! Pays the patient's remaining cash share from the ledger, or does a dry run.
 
 use super::donors::DonorCheck;
 use super::read_timeout::LEDGER_TIMEOUT;
@@ -75,7 +75,8 @@ impl Front {
             booked_on: sums::booked_on(&info),
         };
 
-        // An earlier copy of the message may have been paid through a node that is ahead of the province's own.
+        // The local check only suffices for a new message: an earlier copy may have been paid through a node
+        // that is further ahead.
         let is_new = cache_keys.iter().all(|key| self.unaided.is_unaided(*key));
         if let Some(patient) = patient.as_ref().filter(|patient| is_new && !patient.is_odd)
             && let Some(check) = self.check_donors(ledger, patient).await
@@ -149,7 +150,8 @@ impl Front {
         Ok(())
     }
 
-    /// True if the node of a check has no payment for a share. An earlier copy may have named another certificate.
+    /// True if `check`'s node has no payment for the share. An earlier copy may have named another identity
+    /// document.
     async fn is_unpaid(&self, check: DonorCheck, request: &Request, share: &Share) -> bool {
         let name = share.bill.clone().unwrap_or_else(|| ids::reference(&share.msgid));
         LedgerClient::new(self.donors.node_of(check), &request.institution)
@@ -158,7 +160,8 @@ impl Front {
             .is_ok_and(|payments| payments.is_empty())
     }
 
-    /// Asks for a patient's donors. The payment then goes to the node that has proved to be current.
+    /// Checks whether a patient has donors. If the answering node is up to date, the payment is sent to that
+    /// node too.
     async fn check_donors(&self, ledger: &LedgerClient, patient: &Patient) -> Option<DonorCheck> {
         let check = self.donors.check(patient).await?;
         if !check.is_stale {
@@ -188,7 +191,8 @@ pub(super) fn settlement_key(ledger: &LedgerClient, bill: &str) -> MessageHash {
 fn med_type(info: &Fields, data: &Fields) -> Option<String> {
     let kind = info.text("med_type").or_else(|| data.text("med_type"));
     match info.text("clr_type") {
-        // The class is kept instead of the kind if the ledger knows it, and would derive another one from the kind.
+        // Store the class instead of the kind if it is a known class and the kind would map to a different
+        // one.
         Some(class)
             if book::clr_type(&class) == class && kind.as_deref().map(book::clr_type) != Some(&class) =>
         {
@@ -198,12 +202,12 @@ fn med_type(info: &Fields, data: &Fields) -> Option<String> {
     }
 }
 
-/// An amount for the books. None if it is absent or cannot be read.
+/// An amount that is only recorded, not paid. None if it is absent or cannot be read.
 fn optional_amount(info: &Fields, name: &str) -> Option<Yuan> {
     info.text(name).and_then(|_| info.amount(name).ok())
 }
 
-/// Pays or forecasts a share, under the first id of the patient that the ledger knows.
+/// Pays a share, or does a dry run, under the first of the patient's ids that the ledger knows.
 async fn aid_of_patient(
     ledger: &LedgerClient,
     request: &Request,
@@ -225,7 +229,7 @@ async fn aid_of_patient(
     if patient.is_odd { Err(spoilt_number()) } else { paid }
 }
 
-/// The refusal for a patient whose number the platform has masked or spoilt.
+/// The error for a patient whose identity number the platform has masked or corrupted.
 fn spoilt_number() -> GatewayError {
     GatewayError::refused("医保平台返回的证件号码不完整或有误，无法确定参保人")
 }
@@ -237,7 +241,7 @@ async fn pay_share(
     id: RequestId,
     share: &Share,
 ) -> Result<Parts, GatewayError> {
-    // Without a bill, only the request id keeps a copy of the message from being paid.
+    // Without a bill number, only the request id prevents a resent message from being paid twice.
     let id = match share.bill {
         Some(_) => id,
         None => ledger
@@ -245,8 +249,8 @@ async fn pay_share(
             .await
             .map_err(|_| GatewayError::NotSent)?,
     };
-    // A read comes first. It shows that the ledger can be reached before anything is done there, and most
-    // patients have no donor.
+    // Start with a dry run. It proves that the ledger is reachable before anything is written, and saves the
+    // write for the many patients who have no donor.
     let paid = match ledger.forecast(id, share).await {
         Ok(parts) if parts.aid == 0 => return Ok(parts),
         Ok(_) => ledger.settle(id, share).await.map(|paid| paid.parts),
@@ -258,7 +262,7 @@ async fn pay_share(
     }
 }
 
-/// The refusal for a patient whose document no answer has named.
+/// The error if no answer has named the patient's identity document.
 fn unknown_patient(info: &Fields) -> GatewayError {
     GatewayError::refused(match info.text("certno") {
         Some(_) => "医保平台返回的证件信息不完整，请先查询人员信息（1101）",
@@ -266,7 +270,8 @@ fn unknown_patient(info: &Fields) -> GatewayError {
     })
 }
 
-/// The aid for a patient whose id this gateway does not know. Another gateway may have paid it. If not, `unknown` is the error.
+/// Looks up aid that another gateway may have paid for the bill, when this gateway cannot pay itself. Fails
+/// with `unknown` if there is no such payment.
 async fn aid_paid_before(
     ledger: &LedgerClient,
     share: &Share,
@@ -340,7 +345,8 @@ pub(super) fn show_aid(
                 0 => 1,
                 sign => sign,
             };
-            // After a restore, a wrong file may have entered more. The till would collect the excess from the patient.
+            // A file re-entered after a restore may have too much aid. The till would collect the excess from
+            // the patient.
             let share = CASH_FIELDS.iter().find_map(|name| info.fen(name).ok().filter(|cash| *cash != 0));
             let shown = share.map_or(aid, |share| aid.min(share.abs()));
             if shown < aid {
@@ -372,8 +378,9 @@ pub(super) fn show_aid(
     }
 }
 
-/// Reverses the request of a share that the hospital takes in cash, once the ledger can be reached. An earlier copy of the
-/// message may have been paid. If a later copy was paid, the hospital knows of the aid, and the payment stands.
+/// Once the ledger is reachable again, reverses the request for a share that the hospital has collected in
+/// cash, because an earlier copy of the message may have been paid. If a later copy was paid, the hospital
+/// knows of the aid, and the payment stands.
 fn reverse_in_background(ledger: LedgerClient, id: RequestId, request: &Request) {
     // The gateway has tried to reach the ledger for `LEDGER_TIMEOUT`. The middle of that time separates the payments of
     // earlier copies from those of later ones.
@@ -391,7 +398,7 @@ fn reverse_in_background(ledger: LedgerClient, id: RequestId, request: &Request)
             match ledger.payments_of_message(&msgid).await {
                 Ok(payments) if payments.iter().any(is_later) => true,
                 Ok(payments) => {
-                    // An earlier copy may have had another time in its id.
+                    // An earlier copy's request id may contain a different timestamp.
                     let mut paid = payments.iter().map(|payment| &payment.request_id);
                     let first =
                         paid.find(|paid| ids::has_hash(paid, &hash)).and_then(|paid| paid.parse().ok());

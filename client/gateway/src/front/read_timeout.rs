@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 pub const LEDGER_TIMEOUT: Duration = Duration::from_secs(5);
 /// The timeout while the ledger cannot be reached. An answer usually takes a few milliseconds.
 pub const FAIL_FAST_TIMEOUT: Duration = Duration::from_millis(300);
-/// The interval at which one request gets the usual timeout all the same.
+/// While the ledger is unreachable, one request per interval still gets the usual timeout, as a probe.
 const FULL_WAIT_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Chooses between the two timeouts.

@@ -14,20 +14,21 @@ use crate::ledger::LedgerClient;
 use crate::payment::{Parts, has_confirmed_cancellation, is_outstanding, is_returned};
 use client::v1::Payment;
 
-/// The hint for a corrected message with a `cainfo` that the platform refuses. No code tells a wrong signature from other refusals.
+/// The hint for a refused message that was rewritten despite its `cainfo` signature. No error code identifies
+/// a bad signature.
 const SIGNATURE_HINT: &str =
     "网关已从报文中扣除共济支付。如因 cainfo 验签失败被拒绝，请经办机构在网关设置 input_unsigned = false";
 
 /// The result of subtracting the aid from a request.
 pub(super) enum Correction {
-    /// The platform has answered the request without the aid.
+    /// The aid was subtracted, and this is the platform's answer.
     Sent(Box<Answer>),
     /// Nothing was sent, for this reason.
     Impossible(&'static str),
 }
 
 impl Front {
-    /// Passes the sums of a period (3201, 3202) without the aid.
+    /// Forwards a period's totals (3201, 3202) with the aid subtracted.
     pub(super) async fn sums(&self, exchange: &Exchange<'_>) -> Result<Answer, GatewayError> {
         let days = book::period(&exchange.data, ["stmt_begndate", "stmt_enddate"]);
         let sum = match days.clone() {
@@ -46,8 +47,8 @@ impl Front {
         Ok(answer)
     }
 
-    /// Passes the list of a settlement (4101) without the aid, because the platform checks it against its own amounts. The
-    /// newer form of the list (4101A) has no amounts.
+    /// Forwards a settlement list (4101) with the aid subtracted, because the platform checks it against its
+    /// own amounts. The newer form of the list (4101A) has no amounts.
     pub(super) async fn settlement_list(&self, exchange: &Exchange<'_>) -> Result<Answer, GatewayError> {
         let list = exchange.request.input(&["setlinfo"]).unwrap_or_default();
         let has_amounts = ["acct_pay", "psn_cashpay"].into_iter().any(|name| list.text(name).is_some());
@@ -122,11 +123,12 @@ impl Front {
         Ok(answer)
     }
 
-    /// Shows the aid of a settlement or a cancellation (5203).
+    /// Adds the aid to the answer to a query (5203) about a settlement or a cancellation.
     pub(super) async fn show_settlement_aid(&self, exchange: &Exchange<'_>, answer: &mut Answer) {
         let Some(info) = answer.output("setlinfo") else { return };
         let Some(setl_id) = info.text("setl_id") else { return };
-        // The aid of a settlement that was cancelled has gone back, but was paid at that time.
+        // A cancelled settlement still shows the aid that it was paid with, although that has been refunded
+        // since.
         let is_cancelled = info.text("refd_setl_flag").is_some_and(|flag| book::is_set(&flag));
         match certain_payment(&exchange.ledger, &setl_id).await {
             Ok(Some(payment)) => {
@@ -159,7 +161,8 @@ impl Front {
     }
 }
 
-/// Tells the ledger whether the platform agrees with the sums of some lost days. By that, the hospital catches up.
+/// Tells the ledger whether the platform agrees with the totals of days lost in a restore, so that the
+/// hospital catches up.
 async fn report_result(exchange: &Exchange<'_>, answer: &mut Answer, days: Vec<String>) {
     let Some(result) = answer.output("stmtinfo").and_then(|info| info.text("stmt_rslt")) else { return };
     let classes = classes_of_sums(&exchange.data);
@@ -214,7 +217,7 @@ pub(super) fn warn_uncertain(
     answer.append_message("warn_msg", text);
 }
 
-/// Like [`payment_by_setl_id`], but fails if a payment would be hidden from the gateway.
+/// Like [`payment_by_setl_id`], but fails if the gateway may not read the institution's payments.
 async fn certain_payment(ledger: &LedgerClient, setl_id: &str) -> Result<Option<Payment>, GatewayError> {
     let payment = payment_by_setl_id(ledger, setl_id).await?;
     if payment.is_none() {
@@ -232,7 +235,8 @@ pub(super) async fn payment_by_setl_id(
     let has_id = |payment: &Payment| {
         payment.bill == id || payment.cancellations.iter().any(|cancellation| cancellation.number == id)
     };
-    // The hospital took cash for a payment that was reversed. Below rule level 5, it may have been cancelled instead.
+    // A reversed payment is ignored, because the hospital collected cash instead. But below rule level 5,
+    // `reversed` may also mean cancelled.
     let is_known = |payment: &Payment| !payment.reversed || payment.booked_as.is_empty();
     Ok(ledger.find(&id).await?.into_iter().find(has_id).filter(is_known))
 }

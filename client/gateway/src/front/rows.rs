@@ -10,9 +10,9 @@ use crate::ids;
 use crate::message::Charset;
 use std::hash::{BuildHasher, RandomState};
 
-/// The beginning of a text, in which a file of rows must show one.
+/// How much of a file is searched for a valid row, to recognise a reconciliation file.
 const PROBED_BYTES: usize = 256 << 10;
-/// The columns behind the account that a file of rows may have. Provinces add a few, and catalogues have many more.
+/// The most columns allowed after the account column. Provinces add a few, while catalogues have many more.
 const MAX_LATER_COLUMNS: usize = 8;
 /// The longest flag.
 const MAX_FLAG_LENGTH: usize = 3;
@@ -93,7 +93,8 @@ impl Columns {
         Some(Amounts { total, account: row.amount(self.account)? })
     }
 
-    /// True if a text has these columns: one of its first lines has a fee, an account and a flag in their places.
+    /// True if a file has this column layout: one of its first lines has a fee, an account amount and a flag
+    /// in the right places.
     pub fn fit(&self, archive: &mut Archive) -> bool {
         let Ok(mut lines) = archive.lines() else { return false };
         let is_flag =
@@ -114,7 +115,7 @@ impl Columns {
         false
     }
 
-    /// Lists the rows that may have aid. Those that the hospital sends without a payment from an account have none.
+    /// Lists the rows that may have aid. In an upload, rows with an account amount of zero have none.
     pub fn candidates(
         &self,
         archive: &mut Archive,
@@ -144,7 +145,8 @@ impl Columns {
         Ok(candidates)
     }
 
-    /// Packs the text again, with the accounts of some rows changed by their aid. Every other byte stays as it is.
+    /// Repacks the file with the account amounts of `rows` adjusted by their aid. Every other byte stays as
+    /// it is.
     pub fn rewrite(&self, archive: &mut Archive, rows: &[RowAid]) -> Result<Vec<u8>, GatewayError> {
         let mut packer = Packer::new(archive.name())?;
         let mut rows = rows.iter().peekable();

@@ -1,5 +1,5 @@
-//! Watches whether the ledger's rules retain a refund. Older ones give it to the donor at once, so a hospital loses the aid of
-//! a cancellation that the platform refuses.
+//! Checks that the rule level has retention. Older rules refund the donor at once, so a hospital loses the
+//! aid if the platform refuses the cancellation.
 
 use crate::error::GatewayError;
 use client::Client;

@@ -1,4 +1,5 @@
-//! The aid in a hospital's sums, by the platform's own classes, agency and day.
+//! The aid in a hospital's totals, by the platform's day and *classes*: insurance type, clearing type and
+//! agency.
 
 use crate::book::{self, Cancellations};
 use crate::clock;
@@ -15,12 +16,13 @@ use std::pin::pin;
 /// The fields of a settlement by which sums are grouped, and their usual names in a request for sums.
 const CLASSES: [(&str, &str); 3] =
     [("insutype", "insutype"), ("clr_type", "clr_type"), ("clr_optins", "setl_optins")];
-/// The longest class. All three together fit into a name of the ledger.
+/// The maximum length of a class code, chosen so that all three fit into one name in the ledger.
 const MAX_CLASS_CHARS: usize = 20;
-/// The limit of the days after a period that are searched for rows that were entered again.
+/// The most days after a period that are searched for payments re-entered after a restore.
 const MAX_REENTRY_DAYS: u32 = 366;
 
-/// The classes of a settlement as the ledger keeps them: "310/11/410100". One that the answer lacks is empty.
+/// The classes of a settlement as the ledger stores them: "310/11/410100". A class that the answer lacks is
+/// left empty.
 pub(super) fn booked_as(info: &Fields) -> String {
     CLASSES.map(|(name, _)| info.text(name).filter(|code| is_class(code)).unwrap_or_default()).join("/")
 }
@@ -28,7 +30,7 @@ pub(super) fn booked_as(info: &Fields) -> String {
 /// The classes that a request for sums names, in the same form.
 pub(super) fn classes_of_sums(data: &Fields) -> String {
     let class = |(own_name, name)| data.text(name).or_else(|| data.text(own_name));
-    // Sums of an unreadable class must not pass for those of all classes.
+    // An invalid class must not become empty, because empty means "all classes".
     let code = |code: String| if is_class(&code) { code } else { "other".into() };
     CLASSES.map(|names| class(names).map(code).unwrap_or_default()).join("/")
 }
@@ -42,25 +44,26 @@ pub(super) fn booked_on(info: &Fields) -> Option<String> {
     clock::date_of(&info.text("setl_time")?)
 }
 
-/// The aid in some sums.
+/// The aid in a hospital's totals.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct AidSum {
     /// The aid of settlements less that of cancellations, in fen.
     pub aid: i64,
     /// The rows that were counted or left out by the ledger's class or day, because the platform's is not known.
     pub assumed: u32,
-    /// Those among them that lack a class.
+    /// How many of the `assumed` rows lack a class of the platform.
     pub unclassed: u32,
-    /// The payments with a cancellation whose outcome is unknown. It is not counted.
+    /// The number of cancellations with an unknown outcome, which `aid` omits.
     pub unanswered: u32,
-    /// The days of a restore that may have lost aid of the period.
+    /// The days on which a restore may have lost payments, if they overlap the period.
     pub lost: Option<LostDays>,
 }
 
-/// The days of some sums.
+/// The days that a request for totals covers.
 struct Period {
     days: Vec<String>,
-    /// One day more at each end. Around midnight, the ledger's day is another one than the platform's.
+    /// The period plus one day at each end, because around midnight the ledger's date may differ from the
+    /// platform's.
     around: RangeInclusive<String>,
 }
 
@@ -72,7 +75,7 @@ pub(super) async fn sum_aid(
 ) -> Result<AidSum, GatewayError> {
     let lost = ledger.lost_days().await?;
     let before = days.first().and_then(|first| clock::day_before(first)).ok_or(GatewayError::Unknown)?;
-    // Only the last restore is known, and only by the clock of its machine. So this does not depend on its days.
+    // Search all later days, because only the last restore is known, and only by its machine's clock.
     let last = days.last().ok_or(GatewayError::Unknown)?;
     let later = if lost.is_some() { days_of_reentry(last)? } else { next_days(last, 1)? };
     let around = before.clone()..=later[0].clone();
@@ -93,7 +96,8 @@ fn next_days(day: &str, count: u32) -> Result<Vec<String>, GatewayError> {
     clock::days_after(day, count).ok_or(GatewayError::Unknown)
 }
 
-/// The days after a period on which a restored ledger may have got its rows again: all until tomorrow, and at least one.
+/// The days after `last` on which the period's payments may have been re-entered into a restored ledger: all
+/// up to tomorrow, and at least one.
 fn days_of_reentry(last: &str) -> Result<Vec<String>, GatewayError> {
     let today = clock::date(clock::now());
     let mut days = next_days(last, MAX_REENTRY_DAYS)?;
@@ -117,7 +121,7 @@ struct Entry {
 struct ClassMatch {
     /// False if the payment is left out because of the ledger's class.
     is_included: bool,
-    /// True if the platform's class is unknown for one of them, so that the ledger's has decided.
+    /// True if the platform's value of some class is unknown, so that the ledger's value was used.
     is_assumed: bool,
 }
 
@@ -169,7 +173,7 @@ impl AidSum {
             let is_near = rows.iter().filter_map(ledger_day).any(|day| period.around.contains(&day));
             self.unanswered += u32::from(classes.is_included && is_near);
         } else if is_recovered(payment) && is_returned(payment) {
-            // The till has cancelled all its aid, of which the refund has found only a part.
+            // The till has cancelled all the aid, though part of it was already recovered.
             entries.push(Entry {
                 platform_day: None,
                 ledger_day: refunds.next_back().and_then(ledger_day),

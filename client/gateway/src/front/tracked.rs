@@ -12,7 +12,8 @@ use client::v1::{Cancellation, CancellationStep as Step, Payment, TrackCancellat
 use client::{Reason, RequestId};
 use std::time::SystemTime;
 
-/// The end of the name of a cancellation that the gateway knows only from the platform's refusal of another one.
+/// The name suffix of an inferred cancellation, which the gateway knows of only because the platform refused
+/// a second one.
 const INFERRED: &str = "/earlier";
 
 /// A cancellation of a payment in the ledger.
@@ -20,7 +21,7 @@ const INFERRED: &str = "/earlier";
 pub struct TrackedCancellation {
     ledger: LedgerClient,
     step: TrackCancellation,
-    /// The time in the id of its message, if that is being sent.
+    /// The timestamp in its `msgid`, if it is being sent.
     sent_at: Option<SystemTime>,
 }
 
@@ -67,7 +68,6 @@ impl TrackedCancellation {
         self
     }
 
-    /// Records a step with a request id.
     async fn record_as(&self, request: RequestId, step: Step) -> Result<(), GatewayError> {
         let step = TrackCancellation { step: step.into(), ..self.step.clone() };
         self.ledger.track(request, step).await
@@ -75,7 +75,8 @@ impl TrackedCancellation {
 
     pub async fn record(&self, step: Step) -> Result<(), GatewayError> {
         match (self.record_as(RequestId::fresh(), step).await, self.sent_at) {
-            // The gateway's clock is ahead. The first step had the message's time, and must not stay the only one.
+            // The gateway's clock is ahead. The first step was accepted with the message's timestamp, so the
+            // later steps use that too.
             (Err(error), Some(at)) if error.is(Reason::RequestTooEarly) => {
                 self.record_as(RequestId::at(at), step).await
             }
@@ -83,7 +84,8 @@ impl TrackedCancellation {
         }
     }
 
-    /// Records that a copy is sent. The first one has the message's own request id, so that a reversal that overtakes it blocks it.
+    /// Records that a copy of the cancellation is being sent. The first copy uses the message's own request
+    /// id, so that a reversal that arrives first blocks it.
     pub async fn send(&self, id: RequestId, payment: &Payment) -> Result<(), GatewayError> {
         if self.find_in(payment).is_none() {
             // The ledger ignores the number in this step. A random one makes each copy a different request, so that a
@@ -98,7 +100,7 @@ impl TrackedCancellation {
         self.record(Step::Sent).await
     }
 
-    /// The cancellation as a payment shows it.
+    /// This cancellation's entry in `payment`.
     fn find_in(&self, payment: &Payment) -> Option<Cancellation> {
         payment
             .cancellations
@@ -134,11 +136,11 @@ impl TrackedCancellation {
         Ok(())
     }
 
-    /// Records that the platform has refused a copy because it has cancelled the settlement before, by whatever message.
-    /// `before` is the payment as it was when the copy was sent.
+    /// Records that the platform has refused this cancellation because some earlier message has already
+    /// cancelled the settlement. `before` is the payment as it was when this one was sent.
     ///
-    /// The confirmation has a name of its own. It must neither replace the platform's id in that of another copy, nor end
-    /// with the reversal of this message, which has done nothing.
+    /// The inferred cancellation is recorded under its own name. It must not overwrite the platform's id that
+    /// another copy has recorded, and must survive a reversal of this message, which had no effect.
     pub async fn infer_cancellation(&self, before: &Payment) -> Result<(), GatewayError> {
         let Some(now) = self.ledger.payment(&self.step.payment).await? else { return Ok(()) };
         let reversals =
@@ -151,7 +153,7 @@ impl TrackedCancellation {
         TrackedCancellation::named(&self.ledger, &now, name).record(Step::Confirmed).await
     }
 
-    /// Withdraws the [inferred](Self::infer_cancellation) cancellations of a settlement that stands again.
+    /// Withdraws the [inferred](Self::infer_cancellation) cancellations of a settlement that is valid again.
     pub async fn withdraw_inferred(&self) -> Result<(), GatewayError> {
         let Some(payment) = self.ledger.payment(&self.step.payment).await? else { return Ok(()) };
         for known in &payment.cancellations {
@@ -163,13 +165,13 @@ impl TrackedCancellation {
         Ok(())
     }
 
-    /// The payment, if its aid has gone back.
+    /// The payment, if its aid has been refunded.
     pub async fn returned(&self) -> Result<Option<Payment>, GatewayError> {
         Ok(self.ledger.payment(&self.step.payment).await?.filter(is_returned))
     }
 }
 
-/// Turns a refusal of the ledger into an incident, because the platform has decided already.
+/// Reports a ledger refusal as an incident and succeeds, because the platform has already acted.
 pub fn after_platform(request: &Request, result: Result<(), GatewayError>) -> Result<(), GatewayError> {
     match result {
         Err(error) if error.is_unreachable() => return Err(GatewayError::Unknown),

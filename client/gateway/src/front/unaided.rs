@@ -24,7 +24,8 @@ pub enum AidStatus {
     Aided,
 }
 
-/// The status of the latest ids. The cache may be lost: without it, the ledger is asked.
+/// The aid status of recent settlements and messages. Losing the cache is safe: on a miss, the ledger is
+/// asked.
 #[derive(Debug, Default)]
 pub struct UnaidedCache(Mutex<Generations>);
 
@@ -56,7 +57,7 @@ impl UnaidedCache {
         }
     }
 
-    /// True if the id has no aid. False if it is not known.
+    /// True only if the id is cached as having no aid.
     pub fn is_unaided(&self, id: Id) -> bool {
         matches!(self.get(id), Some(AidStatus::Unaided | AidStatus::NoDonors))
     }

@@ -45,14 +45,16 @@ fn paid(payments: Vec<Payment>, bill: &str) -> Option<Payment> {
     payments.into_iter().find(|payment| payment.bill == bill && !payment.reversed)
 }
 
-/// True if a message has paid, and the platform has cancelled its settlement. False if the ledger does not answer.
+/// True if the message led to a payment whose settlement the platform has cancelled since. False if the
+/// ledger does not answer.
 async fn is_cancelled(ledger: &LedgerClient, msgid: &str) -> bool {
     let payments = ledger.payments_of_message(msgid).await.unwrap_or_default();
     !payments.is_empty()
         && payments.iter().all(|payment| !payment.reversed && has_confirmed_cancellation(payment))
 }
 
-/// Warns that the platform has undone a message of a code that, for the ledger, this institution has not succeeded.
+/// Warns that the platform has undone a message of another institution code, which the ledger does not list
+/// as a predecessor of this institution.
 fn warn_of_foreign_code(exchange: &Exchange<'_>, answer: &mut Answer, code: &str) {
     let message = "the platform has undone a message of another code, and its aid has not followed";
     report(Incident::AidAstray, exchange.request, message, None);
@@ -70,7 +72,8 @@ fn is_certainly_not_done(result: &Result<Answer, GatewayError>) -> bool {
     )
 }
 
-/// Withholds an answer to a cancellation with aid that only the hospital may understand. Its till would pay the aid out in cash.
+/// Turns an unreadable answer to a cancellation into an unknown outcome. A till that could read it would pay
+/// the aid out in cash.
 fn withhold_unread(answer: Answer) -> Result<Answer, GatewayError> {
     if !answer.may_hide_outcome() {
         return Ok(answer);
@@ -82,7 +85,8 @@ fn withhold_unread(answer: Answer) -> Result<Answer, GatewayError> {
     Err(GatewayError::Unknown)
 }
 
-/// The refusal of a cancellation whose aid is not known. If it passed, the hospital would pay the aid out in cash.
+/// The error for a cancellation whose aid cannot be looked up. If it were forwarded, the hospital would pay
+/// the aid out in cash.
 pub(super) fn ledger_unreachable() -> GatewayError {
     GatewayError::refused("共济账本暂时无法连接，不能确定该结算的共济支付，本次未办理，请稍后重试")
 }
@@ -182,8 +186,9 @@ impl Front {
         Ok(answer)
     }
 
-    /// Cancels a settlement for which the institution has no payment. Nearly always, it had no aid. But the platform may know of a
-    /// new code that the ledger does not, so the patient's own payments are searched, too.
+    /// Cancels a settlement for which the ledger has no payment under this institution. Nearly always, it had
+    /// no aid. But the institution may have a new code that only the platform knows, so the patient's own
+    /// payments are searched too.
     async fn cancel_without_payment(
         &self,
         exchange: &Exchange<'_>,
@@ -206,8 +211,8 @@ impl Front {
         Ok(answer)
     }
 
-    /// Cancels a settlement without aid while the ledger cannot be reached. If another gateway has given aid to a copy
-    /// of the settlement, that goes back later.
+    /// Cancels a settlement without aid while the ledger cannot be reached. If another gateway has paid aid
+    /// for a copy of the settlement, a background task refunds it later.
     async fn cancel_without_ledger(
         &self,
         exchange: &Exchange<'_>,
@@ -235,7 +240,7 @@ impl Front {
             return self.forward_unexamined(exchange).await;
         };
         let infno = base_infno(&infno);
-        // The ledger has nothing of other transactions.
+        // Other transactions never reach the ledger.
         let Some(money @ (MoneyTransaction::Settle | MoneyTransaction::Cancel)) = MoneyTransaction::of(infno)
         else {
             return self.forward(exchange).await;
@@ -271,7 +276,7 @@ impl Front {
     ) -> Result<Answer, GatewayError> {
         let request = exchange.request;
         let ledger = &exchange.ledger;
-        // A patient without donors does not wait for a ledger that is away.
+        // A patient without donors should not wait for an unreachable ledger.
         if money == MoneyTransaction::Settle
             && self.unaided.get(ledger.hash(infno, &original)) == Some(AidStatus::NoDonors)
         {
@@ -282,8 +287,9 @@ impl Front {
             }
         }
 
-        // Platforms refuse to reverse a settlement that is cancelled. Its aid has gone back already, so the platform goes first.
-        // Otherwise, the payment would vanish from the sums, and its cancellation could no longer be reversed.
+        // Platforms refuse to reverse a cancelled settlement, and its aid is already refunded, so the
+        // platform is asked first. Reversing in the ledger first would drop the payment from the totals, and
+        // make its cancellation impossible to reverse.
         if money == MoneyTransaction::Settle && is_cancelled(ledger, &original).await {
             let answer = self.send_reversal(exchange).await?;
             if answer.is_done() {
@@ -318,7 +324,8 @@ impl Front {
         }
     }
 
-    /// Sends a reversal. The ledger has undone its part, so the hospital must ask until the platform answers.
+    /// Sends a reversal. Any failure is an unknown outcome: the ledger has undone its part, so the hospital
+    /// must retry.
     async fn send_reversal(&self, exchange: &Exchange<'_>) -> Result<Answer, GatewayError> {
         self.send(exchange).await.map_err(|_| GatewayError::Unknown)
     }
@@ -332,7 +339,8 @@ impl Front {
     ) -> Result<Answer, GatewayError> {
         let ledger = &exchange.ledger;
         if let Err(refusal) = reversed {
-            // The institution has paid recovered aid back. Its till must not give it to the patient too.
+            // If the aid was recovered, the institution has already paid it back. Its till must not also
+            // refund it to the patient.
             if refusal.is(Reason::BillRecovered)
                 || ledger.payments_of_message(original).await?.iter().any(is_outstanding)
             {
@@ -373,7 +381,8 @@ impl Front {
         let ledger = &exchange.ledger;
         let Some((tracked, before)) = TrackedCancellation::find(ledger, original).await? else {
             match reversed {
-                // Below rule level 5, the ledger has forgotten if it was a refund.
+                // Below rule level 5, the ledger may have forgotten whether the original request was a
+                // refund.
                 Err(refusal)
                     if refusal.is(Reason::OriginalOutOfWindow)
                         || refusal.is(Reason::CallerNotYours)
@@ -408,8 +417,8 @@ impl Front {
     }
 }
 
-/// Returns the aid that another gateway has given to a settlement, which the platform has cancelled without the ledger.
-/// `info` is the platform's answer to that cancellation.
+/// Refunds aid that another gateway has paid for a settlement that was cancelled while the ledger was
+/// unreachable. `info` is the platform's answer to that cancellation.
 async fn return_late_aid(
     ledger: LedgerClient,
     request: Request,
@@ -417,7 +426,7 @@ async fn return_late_aid(
     info: Fields,
 ) -> Result<(), GatewayError> {
     let Some(payment) = paid(ledger.find(&bill).await?, &bill).filter(is_outstanding) else { return Ok(()) };
-    // One step, so that no copy is left without an answer if the gateway stops.
+    // Skip `Sent`, so that a crash cannot leave an unanswered cancellation.
     TrackedCancellation::new(&ledger, &payment, &request.msgid)
         .answered(&info)
         .record(Step::Confirmed)
@@ -445,7 +454,8 @@ fn is_finished(request: &Request, done: Result<(), GatewayError>) -> bool {
     after_platform(request, done).is_ok()
 }
 
-/// The answer to a cancellation that was not done. `payment` is there if its aid has gone back all the same.
+/// The answer to a cancellation that the platform has not executed. `payment` is set if its aid was refunded
+/// nevertheless.
 fn refused_cancellation(
     result: Result<Answer, GatewayError>,
     payment: Option<&Payment>,
@@ -463,7 +473,7 @@ fn repeated_cancellation(mut answer: Answer, payment: &Payment) -> Answer {
     answer
 }
 
-/// Adds to `err_msg` that the aid of a payment has gone back, because its settlement may stand.
+/// Adds to `err_msg` that a payment's aid has been refunded, because the settlement may still be valid.
 fn append_aid_returned(answer: &mut Answer, payment: Option<&Payment>) {
     if let Some(payment) = payment.filter(|payment| Parts::from(*payment).aid > 0) {
         answer.append_message("err_msg", &returned(payment));
@@ -472,7 +482,7 @@ fn append_aid_returned(answer: &mut Answer, payment: Option<&Payment>) {
 
 fn returned(payment: &Payment) -> String {
     let aid = yuan(Parts::from(payment).aid);
-    // The aid comes back when the earlier cancellation is reversed, so cash would pay that part twice.
+    // Reversing the earlier cancellation restores the aid, so collecting cash would pay that part twice.
     if crate::payment::is_cancelled(payment) {
         return format!(
             "共济支付 {aid} 元已退回，因为此前另有撤销。如结算仍有效，请冲正（2601）该撤销，不要为此收取现金"

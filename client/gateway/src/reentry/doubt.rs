@@ -1,4 +1,4 @@
-//! Finds the bills whose rows do not prove what the ledger has lost.
+//! Finds the bills whose till rows do not prove what a restore has lost.
 
 use super::{TillRow, first_aid};
 use crate::error::GatewayError;
@@ -18,9 +18,10 @@ pub enum Doubt {
     RowsDiffer,
     /// The till has cancelled it by a row without aid, and so has paid the aid out in cash.
     PaidOut,
-    /// Its row is void, but the restored ledger has paid it, and no gateway has seen a reversal.
+    /// The till's row is void, but the ledger has paid the bill since the restore, and no gateway has seen a
+    /// reversal.
     PaidSince,
-    /// The ledger has a payment of the same message under another number.
+    /// The ledger has a payment for the same message under another bill number.
     OtherNumber,
     /// Its message has the code of another institution, or the ledger has paid the bill to another one.
     OtherInstitution,
@@ -28,16 +29,17 @@ pub enum Doubt {
     OtherPatient,
     /// Neither the file nor the ledger has the settlement of a cancellation. A valid one makes the bill void.
     SettlementMissing,
-    /// The ledger was not restored, or to a later time, or the row lies in the future.
+    /// The ledger was never restored, or was restored to after the row, or the row is in the future.
     NotLost,
-    /// A platform keeps it by revisions, or an earlier run has found it void or cancelled.
+    /// The bill has revisions: a platform sends it that way, or an earlier run has found it void or
+    /// cancelled.
     Revised,
     /// The till has reversed or cancelled it since the file was written.
     Reversed,
 }
 
 impl Doubt {
-    /// The doubt in a refusal that is about the row's message, and says nothing of the patient's quotas.
+    /// The doubt that a refusal implies, if it concerns the row's message and not the patient's quotas.
     pub(super) fn of_refusal(reason: Reason) -> Option<Doubt> {
         match reason {
             Reason::RequestReused => Some(Doubt::OtherNumber),
@@ -47,7 +49,7 @@ impl Doubt {
     }
 }
 
-/// What is known beside the rows of one bill.
+/// Facts about the whole file and the restore.
 pub(super) struct Evidence<'a> {
     /// The persons whom the file does not name consistently.
     unclear_persons: HashSet<&'a str>,
@@ -119,12 +121,12 @@ async fn has_other_institution(ledger: &LedgerClient, settlement: &TillRow) -> R
     Ok(!person.is_empty() && !ledger.payments_of_bill(person, &ids::bill(setl_id)).await?.is_empty())
 }
 
-/// The payment of a settlement's message, under whatever number.
+/// The payment for a settlement's message, under any bill number.
 async fn payment_of_message(
     ledger: &LedgerClient,
     settlement: &TillRow,
 ) -> Result<Option<Payment>, GatewayError> {
-    // Some tills count their messages from 1 each day, and at each window.
+    // A `msgid` alone is ambiguous: some tills number their messages from 1 each day, and at each counter.
     Ok(ledger.find(&ids::reference(&settlement.msgid)).await?.into_iter().find(|payment| {
         payment.booked_on.as_ref().is_none_or(|day| *day == settlement.day)
             && (payment.beneficiary == settlement.person
@@ -132,7 +134,7 @@ async fn payment_of_message(
     }))
 }
 
-/// The payment that the ledger has for a bill under another number or institution than its rows name.
+/// Finds a bill's payment that the ledger has under a different bill number or institution from the rows.
 pub(super) async fn misnamed_payment(
     client: &Client,
     rows: &[&TillRow],
@@ -152,7 +154,8 @@ pub(super) async fn misnamed_payment(
     Ok(ledger.payments_of_bill(&settlement.person, &ids::bill(&settlement.setl_id)).await?.into_iter().next())
 }
 
-/// True if a till has reversed a valid row that the ledger lacks, through a gateway of the restored ledger.
+/// True if a row that is valid in the file, but missing from the ledger, has been reversed through a gateway
+/// since the restore.
 async fn has_reversed_row(
     client: &Client,
     rows: &[&TillRow],
@@ -175,7 +178,7 @@ async fn has_reversed_row(
     Ok(false)
 }
 
-/// Examines the rows of one bill.
+/// Why a bill needs manual review, if it does.
 pub(super) async fn about(
     client: &Client,
     rows: &[&TillRow],
@@ -198,7 +201,7 @@ pub(super) async fn about(
     let ledger = first.ledger(client);
     let payment = first.payment(&ledger).await?;
     ledger.check_access().await?;
-    // These rows make their bill void, so a second run finds a revision.
+    // Such rows void the bill, so a second run finds its own revision.
     let is_void = payment.is_none() && !rows.iter().any(|row| row.cancels.is_none() && !row.is_void);
     if !is_void && ledger.bill(&ids::bill(first.bill().1)).await?.is_revised {
         return Ok(Some(Doubt::Revised));

@@ -1,8 +1,8 @@
-//! The sandbox plays the whole platform for programs of hospitals and pharmacies.
+//! The sandbox simulates a whole platform, for testing the software of hospitals and pharmacies.
 //!
-//! Its fund pays a fixed share of each fee. The personal share is real money of the ledger behind it, so
-//! that everything adds up. It keeps nothing but the files of `statement`. One file has one transaction,
-//! or a few that belong together.
+//! Its insurance fund pays a fixed share of each fee. The personal share is really paid by the ledger behind
+//! it, so that everything adds up. It stores nothing but the files of `statement`. Each submodule handles one
+//! transaction, or a few related ones.
 
 mod cancel;
 mod people;
@@ -48,7 +48,6 @@ pub struct Sandbox {
     budget: MemoryBudget,
 }
 
-/// A request, with all that the sandbox needs to answer it.
 struct Context<'a> {
     request: &'a Request,
     quirks: Quirks,
@@ -72,12 +71,13 @@ pub enum Reply {
 }
 
 impl Sandbox {
-    /// Creates a sandbox. Its client must be allowed to speak for everybody, because it enrols persons.
+    /// Creates a sandbox. Its client must be allowed to act for any caller, because it enrols persons.
     pub fn new(client: Client, budget: MemoryBudget) -> Sandbox {
         Sandbox { client, people: People::default(), files: StoredFiles::default(), budget }
     }
 
-    /// Each request asks, because the ledger may have been out of reach at the start, or its scheme may start later.
+    /// Refuses a ledger whose scheme has started. Runs per request: the ledger may be down at startup, or
+    /// start its scheme later.
     async fn check_ledger(&self) -> Result<(), GatewayError> {
         if has_scheme_started(&self.client).await? {
             return Err(GatewayError::refused(

@@ -1,5 +1,5 @@
-//! Made-up persons. Each identity number that begins with `TEST-` is one, and is enrolled when it is first
-//! seen. So a test can have as many new patients as it wants.
+//! Test persons. Any identity number that begins with `TEST-` names one, who is enrolled on first use. So a
+//! test can have as many new patients as it wants.
 
 use super::{AREA, Fault};
 use crate::clock;
@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::Mutex;
 use tokio::time::sleep;
 
-/// The beginning of all identity numbers. Real ones are refused.
+/// The required prefix of identity numbers. Real numbers are refused.
 const TEST_PREFIX: &str = "TEST-";
 /// The longest identity number, so that `psn_no` has at most 30 characters.
 const MAX_NUMBER_LENGTH: usize = 24;
@@ -24,7 +24,7 @@ const DONOR_AREA: &str = "320500";
 const OWN_BALANCE_FEN: u64 = 200 * 100;
 const DONOR_BALANCE_FEN: u64 = 5_000 * 100;
 const QUOTA_FEN: u64 = 500 * 100;
-/// The longest wait for a province that keeps the relative's account outside the ledger.
+/// The longest wait for a province to fund the quota, if the relative's account is externally held.
 const FUNDING_TIMEOUT: Duration = Duration::from_secs(20);
 const FUNDING_POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The last characters of names, by the last digit of the number.
@@ -208,7 +208,7 @@ async fn credit(client: &Client, agency: &Client, person: &str, fen: u64) -> Res
     Ok(())
 }
 
-/// Ignores refusals, because another gateway may have been quicker.
+/// Ignores refusals, because another gateway may have done the same step first.
 fn ignore_refusal(result: Result<Outcome, Error>) -> Result<(), GatewayError> {
     if matches!(result, Err(Error::Rejected { reason: Some(Reason::CallerNotYours), .. })) {
         return Err(GatewayError::refused(

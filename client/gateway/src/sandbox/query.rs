@@ -40,7 +40,6 @@ pub(super) async fn person(context: &Context<'_>) -> Result<Output, GatewayError
     Ok(Output { output: Some(output), ..Output::default() })
 }
 
-/// Finds the settlement that a query names.
 async fn requested_settlement(
     context: &Context<'_>,
     data: &Fields,
@@ -53,7 +52,7 @@ async fn requested_settlement(
     Ok((settlement(context, data, Patient::of(data).ok().as_ref(), &payment, &payment.payment, 1), payment))
 }
 
-/// Returns the fees of a settlement. The sandbox keeps no single ones, so one line has the whole fee.
+/// Returns the fee items of a settlement. The sandbox stores no items, so one line has the whole fee.
 pub(super) async fn fees_query(context: &Context<'_>) -> Result<Output, GatewayError> {
     let (info, _) = requested_settlement(context, &context.request.input(&["data"])?).await?;
     let mut line = Fields::default()
@@ -88,7 +87,7 @@ pub(super) async fn settlement_query(context: &Context<'_>) -> Result<Output, Ga
     Ok(Output::with("setlinfo", info))
 }
 
-/// Takes the list of a settlement, if the amounts that it names are those of the settlement.
+/// Accepts a settlement list if its amounts match the settlement.
 pub(super) async fn settlement_list(context: &Context<'_>) -> Result<Output, GatewayError> {
     let list = context.request.input(&["setlinfo"])?;
     let (info, _) = requested_settlement(context, &list).await?;

@@ -14,10 +14,8 @@ use client::{Reason, Yuan};
 
 /// The fund pays half of what is in its scope, and nothing at a pharmacy.
 const FUND_DIVISOR: u64 = 2;
-/// The longest id in a message.
 const MAX_ID_LENGTH: usize = 30;
 
-/// A fee that is to be settled.
 struct Fee {
     patient: Patient,
     share: Share,
@@ -60,7 +58,7 @@ async fn read_fee(context: &Context<'_>) -> Result<Fee, GatewayError> {
         total: Some(total),
         fund: Some(fund),
         own_account: data.text("acct_used_flag").as_deref() != Some("0"),
-        // Messages about inpatients do not have it.
+        // Inpatient messages have no `med_type`.
         med_type: data.text("med_type").or_else(|| is_inpatient.then(|| "21".to_owned())),
         bill: bill(&context.request.infno, &data)?,
         booked_as: String::new(),
@@ -69,7 +67,7 @@ async fn read_fee(context: &Context<'_>) -> Result<Fee, GatewayError> {
     Ok(Fee { patient, share, data })
 }
 
-/// The number of the bill, which is paid once. Each kind of settlement names it by other fields.
+/// The bill number, which prevents a second payment. Each kind of settlement builds it from different fields.
 fn bill(infno: &str, data: &Fields) -> Result<Option<String>, GatewayError> {
     let names: &[&str] = match infno {
         "2101" | "2102" if data.text("invono").is_some() => &["invono"],
@@ -96,7 +94,7 @@ fn bill(infno: &str, data: &Fields) -> Result<Option<String>, GatewayError> {
     Ok(if numbers.is_empty() { None } else { Some(numbers.join("/")) })
 }
 
-/// Returns the parts that the settlement would have now.
+/// A dry run: returns how the fee would be split if it were settled now.
 pub(super) async fn forecast(context: &Context<'_>) -> Result<Output, GatewayError> {
     let Fee { patient, share, data } = read_fee(context).await?;
     let request = context.ledger.request(&context.request.infno, &context.request.msgid);
@@ -146,7 +144,7 @@ pub(super) fn aid_left(balances: &Balances) -> String {
     format!(r#"{{"mulaid_balc":"{}"}}"#, balances.received_unused)
 }
 
-/// A refusal in the words of a platform.
+/// Rewords a refusal by the ledger as a platform would phrase it.
 fn platform_refusal(refusal: GatewayError) -> GatewayError {
     if refusal.is(Reason::BillPaid) {
         return GatewayError::refused(
@@ -167,8 +165,7 @@ fn msgid_reused() -> GatewayError {
     GatewayError::refused("msgid 重复：该 msgid 已用于另一笔交易，每笔交易应使用新的 msgid")
 }
 
-/// The object `setlinfo` of a settlement, or of its cancellation with a `sign` of -1. `position` is its
-/// own place in the log.
+/// The `setlinfo` of a settlement, or of its cancellation if `sign` is -1, at log `position`.
 pub(super) fn settlement(
     context: &Context<'_>,
     data: &Fields,
@@ -224,8 +221,7 @@ fn patient_fields(data: &Fields, patient: Option<&Patient>) -> Fields {
         .with("mdtrt_cert_type", number("mdtrt_cert_type"))
 }
 
-/// Adds the amounts. These sums always hold: the fund's and the personal share are the fee, and the account and the
-/// cash are the personal share.
+/// Adds the amounts, such that fund share + personal share = fee, and account + cash = personal share.
 fn with_amounts(info: Fields, total: i64, fund: i64, parts: Parts, sign: i64, quirks: Quirks) -> Fields {
     let amounts = [
         ("medfee_sumamt", total),
@@ -249,7 +245,7 @@ fn with_amounts(info: Fields, total: i64, fund: i64, parts: Parts, sign: i64, qu
         ("psn_cash_pay", parts.cash),
         ("hosp_part_amt", 0),
     ];
-    // The fund's share has two decimals, as an amount has.
+    // The fund's ratio is written with two decimals, like an amount.
     let info =
         info.with_fen("pool_prop_selfpay", if fund == 0 { 0 } else { 100 / FUND_DIVISOR.cast_signed() });
     amounts.into_iter().fold(info, |info, (name, fen)| info.with_fen(name, sign * fen))

@@ -20,7 +20,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 /// The number of files that are kept. The oldest one is evicted first.
 const MAX_FILES: usize = 20;
-/// The limit of their sizes together.
+/// The maximum total size of the stored files.
 const MAX_STORED_BYTES: usize = 128 << 20;
 /// The memory of a row that was read, apart from its text.
 const ROW_BYTES: usize = 512;
@@ -61,7 +61,7 @@ impl Row {
         }
     }
 
-    /// Reads a line of the hospital: seven columns between tabs, or eight.
+    /// Parses a line of the hospital's file: seven or eight tab-separated columns.
     fn read(line: &str) -> Result<Row, GatewayError> {
         let columns: Vec<&str> = line.split('\t').map(str::trim).collect();
         let [setl_id, mdtrt_id, psn_no, total, fund, account, refunded, ..] = columns[..] else {
@@ -125,7 +125,6 @@ fn net_sum(rows: &[Row], amount: fn(&Row) -> i64) -> i64 {
     rows.iter().map(|row| if row.is_refund { -amount(row) } else { amount(row) }).sum()
 }
 
-/// The result of a comparison.
 #[derive(Clone, Copy)]
 enum Comparison {
     Balanced,
@@ -158,7 +157,7 @@ pub(super) async fn totals(context: &Context<'_>) -> Result<Output, GatewayError
         && theirs("acct_pay")? == account.abs()
         && data.required("fixmedins_setl_cnt")?.parse() == Ok(rows.len());
     let (result, text) = match (is_balanced, context.quirks.stmt_rslt_as_digit) {
-        // Some programs take any text for a failure.
+        // Some hospital programs treat any description text as a failure.
         (true, true) => (Comparison::Balanced, String::new()),
         (true, false) => (Comparison::Balanced, "对总账成功".to_owned()),
         (false, _) => {
@@ -179,7 +178,6 @@ pub(super) async fn totals(context: &Context<'_>) -> Result<Output, GatewayError
     Ok(Output::with("stmtinfo", info))
 }
 
-/// Reads the rows of an uploaded file.
 fn read_rows(file: Bytes, reservation: &mut Reservation) -> Result<Vec<Row>, GatewayError> {
     let mut archive = Archive::open(file)?;
     archive.check_size()?;
@@ -251,7 +249,7 @@ async fn missing_memo(context: &Context<'_>, setl_id: &str) -> Result<&'static s
     })
 }
 
-/// Takes the application for the money of a period, if its sums are right (清算申请).
+/// Accepts a hospital's claim for a period if its totals are right (清算申请).
 pub(super) async fn apply(context: &Context<'_>) -> Result<Output, GatewayError> {
     let data = context.request.input(&["data"])?;
     let rows = book::rows(&context.ledger, &data, ["begndate", "enddate"]).await?;

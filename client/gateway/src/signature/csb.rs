@@ -21,7 +21,6 @@ const TEST_API_VERSION: &str = "1.0.0";
 #[derive(Clone, Copy, Debug)]
 pub struct Csb;
 
-/// The values of the headers that the signature covers.
 struct SignedHeaders<'a> {
     key: &'a str,
     name: &'a str,

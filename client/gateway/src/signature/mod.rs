@@ -1,6 +1,6 @@
-//! Signatures of requests. Each province has one of several families.
+//! Request signatures. Each province uses one of several signature schemes, called families.
 //!
-//! A family is a type with the trait [`Family`]. To add one, write its file, and name it in [`FAMILIES`].
+//! A family is a type that implements [`Family`]. To add one, write its module and list it in [`FAMILIES`].
 
 mod csb;
 mod tif;
@@ -41,7 +41,7 @@ pub trait Family: Send + Sync {
     /// family.
     fn key<'a>(&self, headers: &'a HeaderMap) -> Option<&'a str>;
 
-    /// True if a signature is also one of the body.
+    /// True if the signature covers the body.
     fn signs_body(&self) -> bool {
         false
     }
@@ -65,12 +65,10 @@ pub trait Family: Send + Sync {
     }
 }
 
-/// The text in a header.
 fn text<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
     headers.get(name)?.to_str().ok()
 }
 
-/// Reads a time in seconds.
 fn parse_seconds(text: &str) -> Option<SystemTime> {
     UNIX_EPOCH.checked_add(Duration::from_secs(text.parse().ok()?))
 }

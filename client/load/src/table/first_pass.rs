@@ -10,17 +10,18 @@ use serde::{Deserialize, Serialize};
 use std::collections::HashMap;
 use std::time::{Duration, SystemTime};
 
-/// The time by which a file may be ahead of this machine. A later one would pass for the newest, however old its rows are.
+/// How far a file's time may be ahead of this machine's clock. A file dated further ahead would count as the
+/// newest, however old its rows are.
 const MAX_AHEAD: Duration = Duration::from_hours(1);
 
-/// What a table says as a whole.
+/// Facts about the whole table.
 #[derive(Default)]
 pub(super) struct Findings {
     pub count: u64,
     pub remarks: u64,
     /// The sum of the amounts that can be read.
     pub fen: i128,
-    /// The number of the other amounts, and the line of the first.
+    /// The number of unreadable amounts, and the line of the first.
     pub unreadable_amounts: Option<(u64, u64)>,
     /// The oldest time in the column `exported_at`.
     pub exported_at: Option<SystemTime>,
@@ -30,11 +31,11 @@ pub(super) struct Findings {
     pub rounded_columns: Vec<&'static str>,
     /// The columns in which no row has a value.
     pub empty_columns: Vec<&'static str>,
-    /// The lines whose key has another row. Of rows that agree, the first one is not among them.
+    /// The lines that share their key with another row. Among identical rows, the first is not listed.
     pub repeats: HashMap<u64, Repeat>,
 }
 
-/// A row as it is sorted. Of one key, the valid rows come first.
+/// A row's sort record for finding repeated keys. For equal keys, the valid rows come first.
 #[derive(PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
 struct KeyedRow {
     key: [u8; 16],

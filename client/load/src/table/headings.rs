@@ -5,7 +5,8 @@ use encoding_rs::GB18030;
 use spreadsheet::sheet::{Column, ColumnType};
 use spreadsheet::{TableReader, is_remark_heading};
 
-/// The words for a status, for a validity and for an end, in Chinese and in English. An underscore is the edge of a word.
+/// Chinese and English words that suggest a column about status, validity or ending. An underscore marks a
+/// word boundary.
 const END_WORDS: [&str; 6] = [
     "状态 绑定情况 审核结果 审批结果 通过 启用",
     "有效 无效 失效 作废 删除 撤销 取消 冲正",
@@ -15,7 +16,7 @@ const END_WORDS: [&str; 6] = [
     "closed stop suspen terminat releas expir _end_ _ended enddate endtime until death died deceased",
 ];
 
-/// `columns` are all that the kind of table reads.
+/// Fails if an unread column may matter. `columns` are all that the kind reads.
 pub(super) fn check_unread(header: &TableReader, columns: &[Column]) -> Result<(), String> {
     let lacking = || columns.iter().filter(|column| !header.has(column.en));
     for heading in header.unread_headings() {
@@ -36,7 +37,7 @@ pub(super) fn check_unread(header: &TableReader, columns: &[Column]) -> Result<(
         let has_any = |clues: &[&str]| {
             clues.iter().any(|clue| words.contains(clue) || heading.replace(' ', "").contains(clue))
         };
-        // Beside a code, a column may have its name.
+        // Allow a column that only has the display name for a code column.
         let code = heading.strip_suffix("名称").or_else(|| words.strip_suffix("_name_"));
         if is_remark_heading(heading)
             || code.is_some_and(|code| header.columns().any(|column| column.has_heading(code)))

@@ -1,14 +1,15 @@
-//! Notices that a program has rounded the long numbers of a list. One rounded identity number in eleven has the right check
-//! digit by chance, and other ids have none, so only the list as a whole gives it away.
+//! Detects that a program has rounded the long numbers of a list. One rounded identity number in eleven still
+//! has a valid check digit by chance, and other ids have no check digit, so detection needs statistics over
+//! the whole list.
 
 use identity::{DocumentFault, IdentityDocument, OddNumbers};
 use spreadsheet::RawCell;
 
-/// The share of files in which chance alone may let ids pass for rounded.
+/// The accepted rate of false positives: the share of files whose ids look rounded by chance alone.
 const FALSE_ALARMS: f64 = 0.002;
-/// The length of the number of an identity card.
 const CARD_DIGITS: usize = 18;
-/// The fewest wrong numbers that prove a double. About one real number in twenty is a value that a double can have.
+/// The fewest wrong check digits that prove rounding to a double. About one real number in twenty looks like
+/// a double by chance.
 const MIN_WRONG_DOUBLES: u64 = 3;
 
 /// A way in which programs lose the last digits of a number.
@@ -39,7 +40,6 @@ impl Rounding {
             || value.is_multiple_of(10) && (exact.abs_diff(value) <= 5 || double.to_string() == number)
     }
 
-    /// The warning about a list that was rounded in this way.
     fn warning(self) -> String {
         match self {
             Rounding::Spreadsheet => {
@@ -60,7 +60,8 @@ struct Suspects {
     right: u64,
 }
 
-/// Parses a document of a list that has suffered a `rounding`. No number that it explains is trusted.
+/// Parses a document from a list in which `rounding` was detected. Any number that could result from that
+/// rounding is rejected.
 pub fn parse_document(
     kind: &str,
     number: &str,
@@ -109,10 +110,10 @@ impl DocumentTally {
         }
     }
 
-    /// The rounding that the numbers have suffered: most of those that it explains are wrong.
+    /// The detected rounding, if most of the numbers that it could have produced have a wrong check digit.
     pub fn rounding(&self) -> Option<Rounding> {
         let DocumentTally { zeros, doubles, wrong, .. } = *self;
-        // A list of known exceptions has wrong check digits, too, but a double explains few of them.
+        // A list of known exceptions also has wrong check digits, but few of its numbers look like doubles.
         let explains_most = doubles.wrong * 2 > wrong;
         if doubles.wrong > doubles.right && doubles.wrong - zeros.wrong >= MIN_WRONG_DOUBLES && explains_most
         {
@@ -140,7 +141,7 @@ impl DocumentTally {
 #[derive(Default)]
 pub struct ZeroTally {
     suspects: u32,
-    /// The count that chance explains.
+    /// The number of suspects expected by chance.
     expected: f64,
 }
 
@@ -154,7 +155,8 @@ impl ZeroTally {
         self.expected += cell.endangered_digits().map_or(0.0, |digits| 0.1_f64.powf(digits.len() as f64));
     }
 
-    /// True if chance is no explanation: it gives `k` suspects or more with a probability of at most `expected^k / k!`.
+    /// True if there are too many suspects for chance, which gives `k` or more with a probability of at most
+    /// `expected^k / k!`.
     pub fn is_rounded(&self) -> bool {
         (1..=self.suspects).map(|k| (self.expected / f64::from(k)).ln()).sum::<f64>() < FALSE_ALARMS.ln()
     }

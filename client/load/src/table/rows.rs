@@ -1,4 +1,5 @@
-//! One pass over a table. [`Rows::parse`] applies the guards of every kind to the current row.
+//! One pass over a table. [`Rows::parse`] applies the checks that all kinds of table share to the current
+//! row.
 
 use super::Table;
 use super::rounding::{self, ZeroTally};
@@ -16,12 +17,12 @@ use uuid::Uuid;
 
 pub(super) const PERSONS: [PersonColumns; 3] = [PERSON, DONOR, BENEFICIARY];
 
-/// How a row stands to another one with its key.
+/// How a row relates to another row with the same key.
 #[derive(Clone, Copy)]
 pub(super) enum Repeat {
-    /// The row is void or lower, and its key has a valid one.
+    /// The row is void or has lower priority, and a valid row has the same key.
     Yields,
-    /// The row says the same as this line.
+    /// The row duplicates the given line.
     Agrees(u64),
     Contradicts(u64),
 }
@@ -32,7 +33,8 @@ pub struct Rows {
     reader: TableReader,
     /// The column that counts for each part of the key.
     key: Vec<&'static str>,
-    /// The other columns of the kind that the file has, without the types of documents and the columns of all kinds.
+    /// The kind's other columns that the file has, except the document types and the columns common to all
+    /// kinds.
     content: Vec<Column>,
 }
 
@@ -47,7 +49,8 @@ impl Deref for Rows {
 impl Rows {
     pub(super) fn new(table: Table, reader: TableReader) -> Rows {
         let parts = table.kind.key;
-        // If a file has both the id and the identity document, the document counts when there is a key for persons.
+        // If a file has both the id and the identity document, the document is used, provided that there is a
+        // person key.
         let counts = |names: &&[&'static str]| match PERSONS
             .iter()
             .find(|columns| [columns.number, columns.id] == **names)
@@ -88,7 +91,7 @@ impl Rows {
                 self.line().min(*other),
                 self.line().max(*other)
             )),
-            // The second row may be a second amount.
+            // Not skipped: the duplicate may be a second amount.
             Some(Repeat::Agrees(first)) if self.amount() != Some(0) => {
                 Err(tr!("line {line} repeats line {first}, whose amount counts once", self.line(), first))
             }
@@ -150,7 +153,7 @@ impl Rows {
         self.key[0]
     }
 
-    /// True for a record that its system keeps, although it was withdrawn.
+    /// True if `vali_flag` marks the row as withdrawn in its source system.
     pub fn is_void(&self) -> Result<bool, String> {
         let words: &[(bool, &[&str])] = &[(false, &["", "1", "有效", "是"]), (true, &["0", "无效", "否"])];
         self.word("vali_flag", || tr!("1 for a valid row, or 0 for a void one"), words)
@@ -160,13 +163,13 @@ impl Rows {
         !self.table.kind.reads_void_rows && self.is_void() == Ok(true)
     }
 
-    /// True if another row of the same key counts before this one.
+    /// True if a valid row with the same key takes precedence over this one.
     pub(super) fn yields(&self) -> bool {
         self.is_void() == Ok(true)
             || self.table.kind.yields_with.iter().any(|(name, words)| words.contains(&&*self.text(name)))
     }
 
-    /// A hash that rows share if they are about the same thing. None if the key is empty or illegible.
+    /// A hash of the row's key. None if the key is empty or illegible.
     pub(super) fn key_hash(&self) -> Option<[u8; 16]> {
         let mut hasher = blake3::Hasher::new();
         for name in &self.key {
@@ -182,7 +185,7 @@ impl Rows {
         hasher.finalize().as_bytes().first_chunk().copied()
     }
 
-    /// A hash that rows share if their other cells agree.
+    /// A hash of the row's other cells.
     pub(super) fn content_hash(&self) -> u64 {
         let mut hasher = DefaultHasher::new();
         self.is_void().ok().hash(&mut hasher);
@@ -255,7 +258,7 @@ impl Rows {
 
     /// The time in the column `exported_at`, if the row has one. Without a zone, it is that of Beijing.
     pub fn exported_at(&self) -> Result<Option<SystemTime>, String> {
-        // A workbook shows midnight as a day.
+        // A workbook shows a time at midnight as a bare date.
         let parse =
             |text: &str| parse_time(text).or_else(|| parse_time(&format!("{text} 00:00")))?.try_into().ok();
         self.if_filled("exported_at", |name| {

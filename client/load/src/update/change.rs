@@ -6,7 +6,7 @@ use client::{Insurance, InsuranceStatus as Status, v1};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-/// The case number under which the day of a death is set, or an id is replaced.
+/// The case number that the load gives when it sets a day of death or replaces an id.
 const CASE_NUMBER: &str = "gongji-load";
 
 /// The kinds by which changes are counted.
@@ -55,7 +55,7 @@ impl ChangeKind {
         }
     }
 
-    /// Its name for people.
+    /// Its translated label.
     pub fn label(self) -> String {
         match self {
             ChangeKind::IdReplaced => tr!("new identity document"),
@@ -128,7 +128,7 @@ impl Change {
         }
     }
 
-    /// True if these changes take the aid from a person whose insurance goes on as it is.
+    /// True if these changes stop a person's aid without ending the insurance.
     pub(super) fn stop_aid(changes: &[Change]) -> bool {
         matches!(changes.first(), Some(Change::SetStatus(status)) if *status != Status::Normal)
     }
@@ -175,7 +175,7 @@ impl Change {
 /// A person who differs from the file. Such persons are ordered by their lines.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
 pub struct ChangedPerson {
-    /// The line of the row that counts.
+    /// The line of the row that takes precedence.
     pub line: u64,
     /// The lines of the person's other rows.
     pub(super) other_lines: Vec<u64>,

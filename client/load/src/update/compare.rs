@@ -17,7 +17,6 @@ use std::collections::{BTreeSet, HashMap};
 use std::pin::pin;
 use uuid::Uuid;
 
-/// The most persons that are being looked up.
 const MAX_CONCURRENT_LOOKUPS: usize = 128;
 
 pub(super) async fn compare(update: &Update<'_>) -> Result<UpdatePlan, CliError> {
@@ -99,7 +98,7 @@ pub(super) async fn compare(update: &Update<'_>) -> Result<UpdatePlan, CliError>
     Ok(plan)
 }
 
-/// For the rows of each person: her presence, and those of her former documents that are enrolled.
+/// For each person's rows: whether the person is enrolled, and which of the former documents in the rows are.
 async fn search(
     agency: &Agency,
     persons: &[Vec<PersonLine>],
@@ -162,7 +161,8 @@ fn sort_by_person(
                 })?;
             }
             Err(reason) => {
-                // The former document's own row must not end the relations before this one is corrected.
+                // Until this row is corrected, the former document's own row must not end the person's
+                // relations.
                 if let Ok(Some(former)) = Former::read(&rows, Uuid::nil()) {
                     claims.add_unclear(former);
                 }
@@ -173,7 +173,8 @@ fn sort_by_person(
     Ok((lines, areas))
 }
 
-/// For each of these areas that is registered, the area as which it counts now (rule `area-merger`).
+/// Maps each of these areas that is registered to the pooling area that it belongs to after mergers (rule
+/// `area-merger`).
 async fn pools(agency: &Agency, areas: BTreeSet<String>) -> Result<HashMap<String, String>, CliError> {
     let month = &wire::format_month(agency.clock.today().month());
     let lookups = areas.into_iter().map(|area| async move {

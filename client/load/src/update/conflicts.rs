@@ -21,7 +21,7 @@ use uuid::Uuid;
 const HEADINGS: [&str; 8] =
     ["person", "insurance", "area", "status", "retired", "died_on", "accept", "exported_at"];
 
-/// A row that contradicts another agency. Deaths come first, because the card goes on paying.
+/// A row that contradicts another agency. Deaths sort first, because the dead person's card still pays.
 #[derive(PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
 pub(super) struct Conflict {
     is_alive: bool,
@@ -35,7 +35,6 @@ impl Conflict {
     }
 }
 
-/// The cells for the kind, the area and the status.
 fn cells(insurance: Insurance, area: &str, status: Status) -> [String; 3] {
     let kind = (insurance != Insurance::Unspecified).then(|| i32::from(insurance).to_string());
     let word = status.as_str_name().trim_start_matches("INSURANCE_STATUS_").to_lowercase();
@@ -83,14 +82,14 @@ pub(super) fn write(table: &Table, conflicts: ExternalSorter<Conflict>) -> Resul
 pub enum Decision {
     /// It is not accepted, so the ledger stays as it is.
     Open,
-    /// The ledger says the same.
+    /// The ledger already agrees with the row.
     Settled,
     /// It is accepted, and was loaded unless this is a dry run.
     Accepted,
     Rejected(String),
 }
 
-/// A row beside what the ledger had.
+/// A row, the ledger's record before the load, and the outcome.
 pub struct Review {
     pub line: u64,
     pub person: Uuid,
@@ -99,7 +98,7 @@ pub struct Review {
     pub decision: Decision,
 }
 
-/// The national agency's pass over a file of conflicts. It may be repeated.
+/// Applies the national agency's decisions in a file of conflicts. It is safe to run again.
 pub struct Arbiter {
     pub client: Client,
     pub clock: crate::ClusterClock,
@@ -126,7 +125,8 @@ impl Claim {
         })
     }
 
-    /// True if the person's insurance has moved since the row was exported. A death stays true.
+    /// True if the person's insurance has moved since the row was exported. A reported death is never
+    /// outdated.
     fn is_outdated(&self, person: &v1::Person) -> bool {
         let moved_at =
             person.moved_at.and_then(|time| SystemTime::try_from(Timestamp { nanos: 0, ..time }).ok());
@@ -135,9 +135,9 @@ impl Claim {
 }
 
 impl Arbiter {
-    /// Sends nothing unless all rows can be read, and no person is accepted twice.
+    /// Loads the accepted rows. Sends nothing if a row is unreadable, or a person is accepted twice.
     pub async fn load(&self, table: &Table, mut show: impl FnMut(Review)) -> Result<(), CliError> {
-        // Another certificate would find nobody, instead of being refused.
+        // Check the permission first: lookups without it just find nobody.
         self.client.forecast(&self.prepare(Uuid::max(), &Change::RegisterDeath)).await?;
 
         let mut claims = Vec::new();
@@ -189,7 +189,7 @@ impl Arbiter {
     }
 
     async fn send(&self, person: Uuid, changes: &[Change]) -> Result<Decision, CliError> {
-        // A later change needs the first one, so a dry run cannot try it.
+        // Later changes depend on the first, so a dry run can try only the first.
         for change in changes.iter().take(if self.is_dry_run { 1 } else { usize::MAX }) {
             let prepared = self.prepare(person, change);
             let outcome = if self.is_dry_run {
@@ -210,7 +210,7 @@ impl Arbiter {
     }
 }
 
-/// What the ledger lacks of a row. The new insurer's next export sets the status.
+/// The changes that a row requires. The new insurer's next export sets the status.
 fn changes(row: &Facts, person: &v1::Person) -> Result<Vec<Change>, String> {
     if row.status == Status::Deceased {
         let registration = (person.status() != Status::Deceased).then_some(Change::RegisterDeath);

@@ -1,5 +1,6 @@
-//! The former document that a row may name, as for a newborn who has got her identity number. An export replaces an id only
-//! where a slip can move no money and join no two persons. The desk decides the other cases.
+//! Handles the former identity document that a row may name, as when a newborn gets an identity number. An
+//! export replaces an id only where a mistake could neither move money nor merge two persons. A clerk at the
+//! desk decides the other cases.
 
 use crate::agency::{Agency, Presence};
 use crate::kinds::FORMER;
@@ -12,7 +13,6 @@ use std::cell::RefCell;
 use std::collections::HashMap;
 use uuid::{Bytes, Uuid};
 
-/// The length of the number of an identity card.
 const CARD_DIGITS: usize = 18;
 
 /// A former document.
@@ -42,8 +42,8 @@ impl Former {
     }
 }
 
-/// For each former document, the one person whom the file names with it. None if the file also gives
-/// it to somebody else, or has it as a present document.
+/// Maps each former document to the person whom the file names with it. The value is `None` if the file also
+/// gives the document to somebody else, or uses it as a current document.
 #[derive(Default)]
 pub(super) struct Claims(RefCell<HashMap<Bytes, Option<Bytes>>>);
 
@@ -71,8 +71,8 @@ impl Claims {
     }
 }
 
-/// The record that takes the id of a person whom the ledger does not know. `formers` are the enrolled ones of the documents
-/// that her rows name. The inner error is the reason why the desk must decide.
+/// The former document's record that gets the id of a person unknown to the ledger. `formers` are the
+/// enrolled former documents in her rows. The inner error says why the desk must decide.
 pub(super) async fn record_to_rename(
     agency: &Agency,
     claims: &Claims,

@@ -1,4 +1,4 @@
-//! Asks the ledger what it needs to judge the rows of one person.
+//! Queries the ledger for what is needed to plan the changes for one person's rows.
 
 use super::change::{Change, ChangeKind};
 use super::former::{self, Claims, Former};
@@ -24,7 +24,8 @@ pub(super) struct PersonLine {
     /// The error is the reason why the other cells cannot be read.
     pub facts: Result<Facts, String>,
     pub former: Option<Former>,
-    /// True if the row has a former document that cannot be read. The ledger may know the person by that.
+    /// True if the row has a former document that cannot be read. The ledger may know the person under that
+    /// document.
     pub is_former_unread: bool,
     /// True if the ledger has replaced the row's document by another one.
     pub is_replaced: bool,
@@ -33,9 +34,10 @@ pub(super) struct PersonLine {
 /// The two rounds of lookups. A file may have a person under several ids, whose rows must be judged together.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Round {
-    /// By the ids of the file. It puts off the persons who have several ids, or would get another one.
+    /// The first round, by the ids in the file. It defers the persons who have several ids, or would get a
+    /// new one.
     FileIds,
-    /// These persons, by their current ids.
+    /// The second round: the deferred persons, by their current ids.
     CurrentIds,
 }
 
@@ -102,20 +104,21 @@ impl LookUp<'_> {
             let id = Uuid::from_bytes(former.id).to_string();
             person.person != id && !person.former_ids.contains(&id)
         };
-        // A province may end the record of a former document, while the person goes on under her new one.
+        // A province may end the record of a former document, while the person stays insured under the new
+        // one.
         let can_be_renamed =
             |person: &v1::Person| person.account.is_none() && self.update.agency.scope.insures(person);
         let has_only_former_rows = self.rows.iter().all(|row| row.is_replaced);
         if has_only_former_rows && person.as_ref().is_some_and(can_be_renamed) && self.have_rows_ended() {
             return Ok(Err(former::has_come_back()).into());
         }
-        // A death or a termination does not wait for the desk.
+        // A death or a termination is applied even if the documents need a clerk's review.
         let may_wait = matches!(finding, Finding::Judged { ends_relations: false, plan: Ok(_), .. });
         let Some(person) = person.filter(|_| may_wait) else { return Ok(finding) };
         if formers.iter().any(|(former, _)| is_other_record(&person, *former)) {
             return Ok(Err(former::both_are_enrolled()).into());
         }
-        // An export that has mistyped a former document has given this record to somebody else.
+        // An earlier export with a mistyped former document may have given this record to somebody else.
         if has_only_former_rows && can_be_renamed(&person) {
             return Ok(Err(former::has_come_back()).into());
         }
@@ -130,10 +133,11 @@ impl LookUp<'_> {
         self.rows.iter().all(|row| row.facts.as_ref().is_ok_and(has_ended))
     }
 
-    /// Judges the rows by the record of the former document, which first gets the new id.
+    /// Plans the changes against the former document's record, starting with the replacement of its id.
     async fn judge_renamed(&self, formers: &[(Former, Presence)]) -> Result<Finding, CliError> {
         if self.round == Round::FileIds {
-            // Only then is it known if the file also has the former document as a present one.
+            // Only after the first round is it known whether the file also uses the former document as a
+            // current one.
             return Ok(Finding::PutOff { current_id: self.id() });
         }
         let record = match former::record_to_rename(self.update.agency, self.claims, formers).await? {
@@ -156,7 +160,8 @@ impl LookUp<'_> {
     }
 
     async fn judge(&self, person: Option<&v1::Person>, presence: Presence) -> Result<Finding, CliError> {
-        // A row that cannot be read may be the one that counts, so nothing follows from the others.
+        // An unreadable row may be the one that takes precedence, so the person's other rows are rejected
+        // too.
         let statements = self.rows.iter().map(|row| match &row.facts {
             Ok(facts) => Ok(Statement { line: row.line, facts: facts.clone() }),
             Err(_) => Err(tr!("line {} has the same person, and cannot be read", row.line)),
@@ -176,7 +181,7 @@ impl LookUp<'_> {
             Some(Change::Enrol { kind: ChangeKind::Confirmed, insurance, .. }) => {
                 ends_relations |= person.is_some_and(|person| person.insurance() != *insurance);
             }
-            // The record is another agency's, so only a forecast tells what the enrolment would do.
+            // The record belongs to another agency, so only a dry run shows what the enrolment would do.
             Some(enrolment @ Change::Enrol { kind: ChangeKind::Arrived | ChangeKind::Enrolled, .. })
                 if presence != Presence::NotEnrolled =>
             {
@@ -195,7 +200,8 @@ impl LookUp<'_> {
             }
             _ => {}
         }
-        // The gaps that have begun at an activation all end on one day.
+        // Expired gaps do not count toward the limit: those open at the rule level's activation all end on
+        // one day.
         let gap_is_over = self.update.agency.has_level(level::GAPS_KEEP_RELATIONS)
             && waiting::is_resident(row)
             && presence.insurance().is_some_and(|present| present.is_in_gap() && !present.bridges_gap);
@@ -249,13 +255,13 @@ impl LookUp<'_> {
 /// The answer to whether a row continues a stopped insurance in the same province.
 enum Continuation {
     No,
-    /// It may be, but only a system can report it.
+    /// It may, but a staff certificate cannot report a move.
     NotForStaff,
-    /// It is. The error is the reason why the move must wait.
+    /// It does. The error is the reason why the move must wait.
     Moves(Result<Vec<Change>, String>),
 }
 
-/// What becomes of the rows of a person whom the ledger would not enrol.
+/// The plan for a person whose enrolment was refused in the dry run.
 fn plan_after_refusal(outcome: &Outcome, row: &Facts, continuation: &Continuation) -> Result<Plan, String> {
     let Outcome::Refused(refused) = outcome else { return Err(insured_elsewhere()) };
     match refused.reason {

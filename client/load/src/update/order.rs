@@ -1,5 +1,5 @@
-//! Chooses the row that counts. An export has one for each insurance that a person has or had, in any order. The order of
-//! insurances is that of the contract (rule `person-order`).
+//! Chooses which of a person's rows takes precedence. An export has a row for each insurance that the person
+//! has or had, in any order. Insurances are ranked as in the contract (rule `person-order`).
 
 use super::row::Facts;
 use client::{Insurance, InsuranceStatus as Status, v1};
@@ -21,7 +21,8 @@ pub(super) fn is_of_same_kind(row: &Facts, person: &v1::Person) -> bool {
     [Insurance::Unspecified, person.insurance()].contains(&row.insurance)
 }
 
-/// The insurance in a row. None for a death, and without a status. A missing kind is the ledger's, or else the higher one.
+/// A row's insurance. None for a death or without a status. A missing kind is the ledger's, or else employee
+/// insurance.
 fn insurance_in(row: &Facts, person: Option<&v1::Person>) -> Option<Present> {
     let kind = match row.insurance {
         Insurance::Unspecified => person.map_or(Insurance::Employee, v1::Person::insurance),
@@ -36,7 +37,7 @@ fn insurance_in(row: &Facts, person: Option<&v1::Person>) -> Option<Present> {
     })
 }
 
-/// A frozen insurance keeps its place, but takes nobody from another one: nothing is paid from it.
+/// A frozen insurance pays nothing, so it ranks like arrears unless the ledger already has that kind.
 fn rank(row: &Facts, person: Option<&v1::Person>) -> Option<Rank> {
     if row.status == Status::Frozen && !person.is_some_and(|person| is_of_same_kind(row, person)) {
         return Some(Rank::Arrears);
@@ -52,13 +53,14 @@ pub(super) fn weigh(row: &Facts, present: Option<Present>) -> Option<Ordering> {
     }
 }
 
-/// Drops the rows that are lower than the insurance which the ledger has with this agency, as the file leaves it.
+/// Drops the rows that rank below the ledger's insurance with this agency, as updated by the file.
 pub(super) fn drop_lower(rows: &mut Vec<Statement>, person: &v1::Person, in_ledger: Present) {
     let own = rows.iter().filter(|row| names_insurance_of(&row.facts, person));
     let own = own.max_by_key(|row| precedence(&row.facts, Some(person)));
     let own = own.and_then(|row| insurance_in(&row.facts, Some(person)));
     let own = own.map(|Present { insurance, status, .. }| Present { insurance, status, ..in_ledger });
-    // Nothing can be lower than a guess of a binding, or than an insurance that is over.
+    // No row ranks below a provisional enrolment, which a binding has only guessed, or below a terminated
+    // insurance.
     if own.is_none() && (person.provisional || person.status() == Status::Terminated) {
         return;
     }
@@ -68,14 +70,15 @@ pub(super) fn drop_lower(rows: &mut Vec<Statement>, person: &v1::Person, in_ledg
         match rank(&Facts { status, ..facts.clone() }, Some(person)) {
             _ if names_insurance_of(facts, person) => true,
             Some(Rank::Ended) => false,
-            // This is a move, which ends nothing. It is all that remains of a row after an interrupted update.
+            // Keep a move, which ends nothing. It may be the only change left after an interrupted update.
             _ if own.is_none() && is_of_same_kind(facts, person) && !present.is_donor => true,
             rank => rank.is_none_or(|rank| present.weigh(rank) != Ordering::Less),
         }
     });
 }
 
-/// A death comes first, and then the rank. Of the insurances that are not being paid, the ledger's own says most.
+/// The sort key of a row: a death wins, then the higher rank. Among ended or unpaid insurances, the one that
+/// the ledger has wins.
 fn precedence(row: &Facts, person: Option<&v1::Person>) -> (bool, Rank, [bool; 3]) {
     let rank = rank(row, person);
     let is_own = matches!(rank, Some(Rank::Ended | Rank::Arrears))
@@ -87,7 +90,8 @@ fn precedence(row: &Facts, person: Option<&v1::Person>) -> (bool, Rank, [bool; 3
     )
 }
 
-/// The highest row. Fails if an equal one says something else, or if one has a death and another a normal insurance.
+/// The row that takes precedence. Fails if a row of equal precedence disagrees, or if one row reports a death
+/// and another a normal insurance.
 pub(super) fn current_row<'a>(
     rows: &'a [Statement],
     person: Option<&v1::Person>,

@@ -10,7 +10,7 @@ use ledger::command::InsuranceStatus;
 use std::cmp::Ordering;
 use std::collections::HashMap;
 
-/// The consequence of a person's rows, unless they are rejected.
+/// What to do about a person's rows, unless they are rejected.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Plan {
     /// The changes that follow from the row in this line. There may be none.
@@ -19,14 +19,15 @@ pub(super) enum Plan {
         changes: Vec<Change>,
     },
     LeftOut,
-    /// All rows are lower than the insurance that the person has with this agency.
+    /// All rows rank below the insurance that the person has with this agency.
     PassedOver,
     /// Another agency insures the person, and a higher office must decide about this row.
     Conflict(Facts),
 }
 
 impl Plan {
-    /// True if it enrols a stranger, or confirms what a binding has said. Neither undoes the word of an agency.
+    /// True if the plan enrols an unknown person, or confirms a provisional enrolment. Neither overrides what
+    /// an agency has reported.
     pub fn only_adds(&self) -> bool {
         let Plan::Changes { changes, .. } = self else { return false };
         matches!(
@@ -40,9 +41,10 @@ impl Plan {
 pub(super) struct Planner<'a> {
     pub scope: &'a Scope,
     pub columns: Columns,
-    /// For each registered area of the province that the file names, the area as which it counts after mergers.
+    /// Maps each registered area of the province that the file names to its pooling area after mergers.
     pub pools: HashMap<String, String>,
-    /// True once merged areas keep their offices, and once insurances have one order.
+    /// Whether the rule level lets merged areas keep their offices, and whether it ranks insurances
+    /// (`has_order`).
     pub keeps_offices: bool,
     pub has_order: bool,
     /// The present day, as `2026-10-03`.
@@ -61,7 +63,8 @@ impl Planner<'_> {
         let pool = person.map(|person| &person.area);
         let person = person.filter(|person| self.scope.insures(person)).map(at_offices);
         let person = person.as_ref();
-        // A pool with the code of a city makes that city's former insurances look like present ones.
+        // If a merged pool has the code of a city, rows about former insurances in that city look like
+        // current ones.
         let is_city = |code: &&String| proto::provinces::areas().any(|(area, _)| area == code.as_str());
         let shared_code =
             pool.filter(|pool| person.is_some_and(|person| person.area != **pool)).filter(is_city);
@@ -142,8 +145,8 @@ impl Planner<'_> {
         found.map(|row| row.line)
     }
 
-    /// Fails if the only row that can be about the ledger's insurance names no pooling area of the province, such as
-    /// a district. It would pass for a former insurance.
+    /// Fails if the only rows that could match the ledger's insurance name no pooling area of the province,
+    /// but a district, say. They would look like former insurances.
     fn check_areas(&self, rows: &[Statement], person: &v1::Person) -> Result<(), String> {
         if rows.iter().any(|row| names_insurance_of(&row.facts, person)) {
             return Ok(());
@@ -161,7 +164,8 @@ impl Planner<'_> {
         row.area.as_ref().is_some_and(|area| area.starts_with(self.scope.province()) && !self.has_area(area))
     }
 
-    /// The plan for a person of another agency, unless the row may bring her here. No death is left out that the ledger lacks.
+    /// The plan for another agency's person. None if the row may move her here. An unregistered death is
+    /// never left out.
     fn unless_it_arrives(&self, row: &Facts, presence: Presence) -> Option<Plan> {
         let is_in_force = matches!(presence, Presence::InForce(_));
         let is_conflict = if row.status != Status::Deceased {
@@ -178,14 +182,15 @@ impl Planner<'_> {
         is_conflict.then(|| Plan::Conflict(row.clone()))
     }
 
-    /// The row's area, if the row is the agency's word on a provisional enrolment. A death needs no other word.
+    /// The row's area, if the row confirms or corrects a provisional enrolment. A death is registered without
+    /// confirmation.
     fn area_to_confirm<'a>(&self, row: &'a Facts, person: &v1::Person) -> Option<&'a str> {
         let is_word =
             person.provisional && row.insurance != Insurance::Unspecified && row.status != Status::Deceased;
         row.area.as_deref().filter(|area| is_word && self.has_area(area))
     }
 
-    /// The changes that replace what a binding has said about a person.
+    /// The changes that replace a provisional enrolment with the row's data.
     fn confirmation(&self, row: &Facts, person: &v1::Person, area: &str) -> Result<Vec<Change>, String> {
         let has_ended = matches!(row.status, Status::Stopped | Status::Terminated);
         if has_ended && !names_insurance_of(row, person) {
@@ -345,7 +350,7 @@ impl Planner<'_> {
     }
 }
 
-/// A person with the offices in place of the pools into which they were merged.
+/// A copy of the person in which each merged pooling area is replaced by the original office.
 fn at_offices(person: &v1::Person) -> v1::Person {
     let mut person = person.clone();
     let account = person.account.as_mut().map(|account| (&mut account.area, &account.office));

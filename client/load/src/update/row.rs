@@ -31,7 +31,7 @@ const STATUSES: &[(Status, &[&str])] = &[
 
 /// The platform's type of the document under which newborns are insured.
 const BIRTH_CERTIFICATE: &str = "990201";
-/// The days that databases have in place of none.
+/// Placeholder dates that databases use instead of null.
 const PLACEHOLDER_DAYS: &[&str] =
     &["00000000", "00010101", "19000101", "19700101", "20991231", "29991231", "99991231"];
 /// The two insurances that the resident insurance has replaced.
@@ -42,7 +42,7 @@ const NOT_INSURED: &[&str] = &["0", "未参保"];
 const DESCRIPTIVE_HEADINGS: &[&str] =
     &["序号", "name", "性别", "gend", "民族", "naty", "出生日期", "brdy", "人员编号", "个人编号", "psn_no"];
 
-/// What the headings of a file say about a row that lacks its insurance or its area.
+/// What the file's headings reveal, for judging whether a row without an insurance or an area is ambiguous.
 #[derive(Default)]
 pub(super) struct Columns {
     has_insurance: bool,
@@ -64,7 +64,7 @@ impl Columns {
         Columns { has_insurance: header.has("insurance"), has_area: header.first_of(AREAS).is_some(), unread }
     }
 
-    /// Fails if a column that is not read may have what the row lacks.
+    /// Fails if the row lacks its insurance or its area, and an unread column may hold it.
     pub fn check_understood(&self, row: &Facts) -> Result<(), String> {
         if self.unread.is_empty() || row.insurance != Insurance::Unspecified && row.area.is_some() {
             return Ok(());
@@ -75,7 +75,7 @@ impl Columns {
         ))
     }
 
-    /// Also fails if the file tells insurances apart, and this row does not.
+    /// Like `check_understood`, but also fails if the row's insurance or area cell is empty.
     pub fn check_complete(&self, row: &Facts) -> Result<(), String> {
         if self.has_insurance && row.insurance == Insurance::Unspecified
             || self.has_area && row.area.is_none()
@@ -88,7 +88,7 @@ impl Columns {
     }
 }
 
-/// The statements of a row about a basic insurance. `Unspecified` and `None` say nothing.
+/// What a row states about a basic insurance. `Unspecified` and `None` mean "not stated".
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
 pub(crate) struct Facts {
     #[serde(with = "by_number")]
@@ -104,7 +104,7 @@ impl Facts {
     /// Reads the current row. None if it is about no insurance that the ledger could have.
     pub fn read(rows: &Rows) -> Result<Option<Facts>, String> {
         if is_passed_over(rows) {
-            // A death is the person's, whichever insurance has noted it.
+            // A death applies to the person, whichever insurance reports it.
             let died_on = read_death_day(rows)?;
             let has_died =
                 died_on.is_some() || rows.word("status", String::new, STATUSES) == Ok(Status::Deceased);
@@ -131,7 +131,7 @@ impl Facts {
                 );
             }
             _ if died_on.is_some() => Status::Deceased,
-            // The child goes on under her identity number, whose row may be wrong, or come in a later file.
+            // The child stays insured under an identity number, whose row may be wrong or come later.
             Status::Terminated if rows.text(PERSON.kind) == BIRTH_CERTIFICATE => Status::Stopped,
             status => status,
         };

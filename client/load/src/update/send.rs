@@ -9,20 +9,19 @@ use futures::{StreamExt, TryStreamExt, stream};
 use program::CliError;
 use std::pin::pin;
 
-/// The number of persons in a batch.
 const BATCH_PERSONS: usize = 2_000;
 const MAX_BATCHES_IN_FLIGHT: usize = 4;
 
 /// A person whose changes are being sent.
 struct Sent {
     person: ChangedPerson,
-    /// The number of changes that the ledger has.
+    /// The number of changes that were applied.
     made: usize,
     /// The refusal of the next change, after which no other one is sent.
     refused: Option<String>,
 }
 
-/// Sends all changes. `tally` has counted them as planned, and afterwards counts them as they were made.
+/// Sends all changes, and corrects `tally` from the planned counts to the actual ones.
 pub(super) async fn send_all(
     update: &Update<'_>,
     changed: ExternalSorter<ChangedPerson>,
@@ -50,7 +49,8 @@ pub(super) async fn send_all(
                 tally.partly += 1;
                 reason = tr!("the row's earlier changes are made, but not this one: {}", reason);
             }
-            // The other rows are rejected with it, so that the file of rejects says the same about the person.
+            // The person's other rows are rejected too, so that the file of rejects has all of them for the
+            // next load.
             let other_rows = person.other_lines.len() as u64;
             tally.changed -= 1;
             tally.passed_over -= other_rows;
@@ -67,7 +67,7 @@ pub(super) async fn send_all(
 async fn send_batch(agency: &Agency, persons: Vec<ChangedPerson>) -> Result<Vec<Sent>, CliError> {
     let mut batch: Vec<Sent> =
         persons.into_iter().map(|person| Sent { person, made: 0, refused: None }).collect();
-    // If a binding has enrolled a new id since the comparison, its replacement would join two records.
+    // If a binding has enrolled the new id since the comparison, replacing the id would merge two records.
     let renamed = batch.iter_mut().filter(|sent| sent.person.changes[0].kind() == ChangeKind::IdReplaced);
     let renamed: Vec<&mut Sent> = renamed.collect();
     let ids: Vec<_> = renamed.iter().map(|sent| sent.person.person()).collect();

@@ -1,4 +1,5 @@
-//! The resident insurances that wait, because an employee keeps her relations through a gap (rule `person-between-jobs`).
+//! Resident insurances that are deferred, because an employee keeps her relations between jobs (rule
+//! `person-between-jobs`).
 
 use super::change::Change;
 use super::plan::Plan;
@@ -13,7 +14,7 @@ use std::path::PathBuf;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use uuid::Uuid;
 
-/// A row that a later export must bring again.
+/// A deferred row, which a later export must contain again.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Waiting {
     pub line: u64,

@@ -31,7 +31,7 @@ impl Target {
         Ok(Target::File(out.to_path_buf()))
     }
 
-    /// The target for the next file: the same folder, or another file.
+    /// The `--out` to suggest next: the same folder, or a placeholder.
     pub fn next_out(&self) -> String {
         match self {
             Target::File(_) => "…".into(),

@@ -10,7 +10,8 @@
 use crate::i18n::{PARTS, chinese, fill, is_chinese, literals, placeholders};
 use std::cmp::Reverse;
 
-/// The origin of formatted texts: the parts of the catalogue that have their templates, with spaces between them.
+/// Where a formatted text comes from: the space-separated names of the catalogue parts that hold its
+/// templates.
 #[derive(Clone, Copy, Debug)]
 pub struct Source(&'static str);
 
@@ -40,7 +41,6 @@ pub fn fixed(text: &str) -> &str {
     chinese(text).unwrap_or(text)
 }
 
-/// A template that a text matches.
 struct Match<'a> {
     english: &'a str,
     chinese: &'static str,
@@ -86,7 +86,8 @@ impl Source {
         Some(fill(best.chinese, values))
     }
 
-    /// Finds the template with the longest beginning, and among those the one that leaves the least to its values.
+    /// Finds the matching template with the longest literal prefix, and among those the one whose values are
+    /// shortest.
     fn best_match(self, text: &str) -> Option<Match<'_>> {
         let templates = self.0.split(' ').flat_map(|part| &PARTS[part]);
         let matches = templates

@@ -19,7 +19,7 @@ pub fn serve_file(folder: Option<&Path>, index: &str, request: &Request) -> Resp
     };
     let Some(bytes) = read(folder, name) else { return StatusCode::NOT_FOUND.into_response() };
     let is_compressed = gzip::is_accepted(request);
-    // Both forms of a file have tags of their own.
+    // The compressed and the plain form need different ETags.
     let etag =
         format!("\"{}{}\"", &blake3::hash(&bytes).to_hex()[..16], if is_compressed { "-gzip" } else { "" });
     // The browser caches the file, and revalidates it each time.

@@ -1,4 +1,4 @@
-//! Compresses what the first page waits for, because browsers reach a node over slow links.
+//! Compresses the responses that the first page load needs, because browsers reach a node over slow links.
 
 use axum::body::{Body, to_bytes};
 use axum::extract::Request;

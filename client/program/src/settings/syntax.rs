@@ -43,7 +43,7 @@ pub(super) fn explain_value(message: &str) -> String {
     }
 }
 
-/// Explains why a line is not TOML.
+/// Explains a TOML syntax error in a line.
 pub(super) fn explain_grammar(message: &str, line: &str) -> String {
     let outside_quotes: String = line.split(['"', '\'']).step_by(2).collect();
     let code = outside_quotes.split('#').next().unwrap_or_default();

@@ -1,4 +1,4 @@
-//! Reads the files that say whom a client trusts, and who it is.
+//! Loads a TLS client's trusted authorities and its own certificate.
 
 use crate::i18n::Message;
 use crate::message;

@@ -15,10 +15,10 @@ use tokio::sync::Semaphore;
 use tokio_rustls::TlsConnector;
 use tonic::codegen::Service;
 
-/// The timeout of a connection attempt.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// The most TLS connections that are being opened at once. Each waiting request opens one, but also takes the next that is
-/// free. Without a limit, the handshakes after a short delay leave no CPU for the requests, and the delay never ends.
+/// The most concurrent TLS handshakes. Each waiting request starts a new connection, although it takes
+/// whichever becomes free first. Without a limit, a short stall causes so many handshakes that no CPU is left
+/// for requests, and the stall never ends.
 const MAX_HANDSHAKES: usize = 16;
 
 /// A connection with or without TLS.
@@ -32,7 +32,7 @@ impl Connection for Box<dyn Stream> {
     }
 }
 
-/// Connects to a server: with TLS if it has authorities.
+/// Connects to a server, with TLS if trusted authorities are configured.
 #[derive(Clone)]
 pub struct Connector {
     authorities: Arc<RwLock<Option<TlsConnector>>>,
@@ -57,7 +57,7 @@ async fn connect(address: Uri, tls: Option<TlsConnector>) -> io::Result<Box<dyn 
     let mut tcp = HttpConnector::new();
     tcp.enforce_http(false);
     tcp.set_nodelay(true);
-    // This divides the time among the addresses of a name.
+    // The timeout is divided among the IP addresses that the name resolves to.
     tcp.set_connect_timeout(Some(CONNECT_TIMEOUT));
     let host = address.host().unwrap_or_default().trim_matches(['[', ']']).to_owned();
     let stream = tcp.call(address).await.map_err(io::Error::other)?.into_inner();

@@ -1,4 +1,4 @@
-//! Says why a handshake has failed, and what mends it.
+//! Explains why a TLS handshake has failed, and how to fix it.
 
 use crate::i18n::Message;
 use crate::message;
@@ -17,7 +17,7 @@ const NEW_CERTIFICATE: &str = "openssl req -x509 -newkey rsa:2048 -nodes -days 8
 /// Finds a failure of TLS among an error and its causes, and says what is wrong and what to do.
 pub fn explain(error: &(dyn Error + 'static)) -> Option<Message> {
     let mut causes = std::iter::successors(Some(error), |&error| match error.downcast_ref::<io::Error>() {
-        // Its `source` passes over the error that it wraps.
+        // `io::Error::source` skips the error that it wraps, so use `get_ref`.
         Some(error) => error.get_ref().map(|inner| inner as &(dyn Error + 'static)),
         None => error.source(),
     });

@@ -26,9 +26,9 @@ use x509_parser::public_key::PublicKey;
 /// The certificate that a service shows.
 #[derive(Clone)]
 pub struct ServerCertificate {
-    /// It lacks P-384, which rustls would choose whenever a client has it.
+    /// The default. It omits P-384, which rustls would choose whenever offered.
     usual: Arc<ServerConfig>,
-    /// For clients that have no faster curve.
+    /// Has P-384, for clients without a faster curve.
     fallback: Arc<ServerConfig>,
     /// The end of its validity, in seconds since 1970.
     pub expires: i64,
@@ -95,13 +95,14 @@ impl ServerCertificate {
 pub struct ClientAuthority {
     certificates: Vec<CertificateDer<'static>>,
     verifier: Arc<dyn ClientCertVerifier>,
-    /// The service must look each certificate up in these. The verifier would take the first list with the issuer's name, which
-    /// may be that of its other key.
+    /// The service must check these itself. The verifier would use the first list with the issuer's name,
+    /// which may belong to another of its keys.
     pub lists: Vec<RevocationList>,
 }
 
 impl ClientAuthority {
-    /// Reads the authorities in PEM, and the lists in PEM or DER, which they must have signed. With lists, a certificate needs one from its issuer.
+    /// Reads the authorities (PEM), and the revocation lists (PEM or DER) that they have signed. If there are
+    /// lists, a certificate is accepted only if its issuer has one.
     pub fn read(ca_file: &Path, crl_file: Option<&Path>) -> Result<ClientAuthority, Message> {
         let certificates = certificates(ca_file)?;
         let mut roots = RootCertStore::empty();
@@ -125,7 +126,7 @@ impl ClientAuthority {
         if has_list { Ok(()) } else { Err(CertificateError::UnknownRevocationStatus.into()) }
     }
 
-    /// True if one of these authorities is among some others, or was issued by one of them.
+    /// True if one of these authorities is in `others`, or was issued by one of them.
     pub fn is_under(&self, others: &[CertificateDer<'_>]) -> bool {
         let is_signed_by = |own: &CertificateDer<'_>, other: &CertificateDer<'_>| {
             let (_, own) = parse_x509_certificate(own).ok()?;
@@ -137,7 +138,7 @@ impl ClientAuthority {
     }
 }
 
-/// Checks the signature of a client's handshake, and leaves its certificate to the service.
+/// A verifier that only checks the client's handshake signature. The service checks the certificate later.
 #[derive(Debug)]
 struct ProofOfKey {
     /// The authorities by which a browser chooses its certificate.

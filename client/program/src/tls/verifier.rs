@@ -1,11 +1,13 @@
-//! Decides whether a server is the right one.
+//! Verifies a server's certificate.
 //!
-//! The manuals of PostgreSQL and MySQL make certificates that the rules of the web refuse. So besides those rules, a server
-//! is accepted in these cases. In each, it must prove that it has the key, and its certificate must be valid today.
+//! The PostgreSQL and MySQL manuals produce certificates that the Web PKI rules reject. So a server is also
+//! accepted in the following cases. In each, it must prove that it has the key, and its certificate must be
+//! valid today.
 //!
 //! * Its certificate is itself among the trusted ones. Its names then do not matter.
 //! * Its certificate has version 1, and a trusted certificate has signed it directly.
-//! * Its certificate has no alternative names, and its common name is the host, or is that which MySQL gives to itself.
+//! * Its certificate has no alternative names, and its common name is the host, or the one that MySQL
+//!   generates.
 
 use crate::tls::provider;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
@@ -51,7 +53,8 @@ fn check_validity(certificate: &X509Certificate<'_>, time: UnixTime) -> Result<(
     }
 }
 
-/// True if an authority may sign only for some names, or if that cannot be told. Only the rules of the web check those.
+/// True if an authority has name constraints, or cannot be parsed. Only the Web PKI checks enforce such
+/// constraints.
 fn has_name_constraints(authority: &CertificateDer<'_>) -> bool {
     !parse(authority).is_ok_and(|authority| matches!(authority.name_constraints(), Ok(None)))
 }
@@ -124,7 +127,7 @@ impl Verifier {
         check_validity(certificate, now)
     }
 
-    /// True if the common name stands in for alternative names, and fits.
+    /// True if there are no alternative names, and the common name fits.
     fn has_common_name(
         &self,
         certificate: &X509Certificate<'_>,

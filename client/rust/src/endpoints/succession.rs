@@ -1,15 +1,17 @@
-//! Keeps a client away from a cluster that a restore has replaced, because both would pay from the same quotas.
+//! Keeps a client away from a cluster that a restore has replaced, because both would pay from the same
+//! quotas.
 //!
-//! The client asks each node for its cluster, once for each connection and before it sends anything else. Before its first call,
-//! it asks all its addresses. Nodes learn nothing from this, so a cluster that is restored for a rehearsal affects only the
-//! clients that have its address.
+//! The client asks each node for its cluster, once for each connection and before it sends anything else.
+//! Before its first call, it asks all its addresses. Nodes learn nothing from this, so a cluster that is
+//! restored for a drill affects only the clients that have its address.
 //!
-//! A rehearsal's cluster beside the real one looks just like a successor beside an old cluster that has come back. So a restored
-//! cluster replaces another one only if that has no quorum when the client first meets the restored one. Otherwise the two are
-//! rivals, and the client uses neither for as long as it lives.
+//! A client cannot tell a drill's cluster beside the real one from a real restore beside an old cluster that
+//! has come back. So a restored cluster replaces another one only if the other has no quorum when the client
+//! first sees the restored one. Otherwise the two are *rivals*, and the client uses neither for the rest of
+//! its life.
 //!
-//! An address may also lead to another ledger, as after a `cluster init` in place of `add-learner`. The client uses only the
-//! ledger that has the most addresses.
+//! An address may also lead to another ledger, as after a `cluster init` in place of `add-learner`. The
+//! client uses only the ledger that has the most addresses.
 
 use super::{Target, connect_apart};
 use crate::trust::Keyring;
@@ -26,13 +28,14 @@ use tonic::{Code, Status};
 
 /// The longest time for which the first call waits for the answers of all addresses.
 const SURVEY_WAIT: Duration = Duration::from_secs(1);
-/// The timeout of such an answer. One that comes after the wait counts for later calls.
+/// The timeout for one address's answer. An answer that comes after `SURVEY_WAIT` still counts for later
+/// calls.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 pub(crate) const SERVER_INFO: &str = "/gongji.v1.Cluster/ServerInfo";
 
 const GET_RESTORE: &str = "/gongji.v1.Query/GetRestore";
 
-/// Questions to all addresses. It ends when all have answered, or after [`SURVEY_WAIT`].
+/// One query to every address. It completes when all have answered, or after [`SURVEY_WAIT`].
 type Survey = Shared<BoxFuture<'static, ()>>;
 
 /// The cluster of a node. A node that is joining lacks the ledger's id, and a new one lacks both.
@@ -62,13 +65,14 @@ impl Cluster {
     }
 }
 
-/// True if a node answers a linearizable read. All roles that send transactions may make this one.
+/// True if a node answers a linearizable read. `GetRestore` is used because every role that sends
+/// transactions may call it.
 async fn has_quorum(channel: Channel) -> bool {
     let request = with_timeout(pb::GetRestoreRequest::default(), ANSWER_TIMEOUT);
     unary::<_, pb::GetRestoreResponse>(channel, GET_RESTORE, request).await.is_ok()
 }
 
-/// The clusters that a client has seen. All clients that are made from it share them.
+/// The clusters that a client has seen, shared by all clients derived from it.
 #[derive(Debug)]
 pub(crate) struct Succession {
     addresses: Vec<String>,
@@ -92,7 +96,7 @@ impl Seen {
         self.restored.keys().any(|restored| restored.replaces(cluster))
     }
 
-    /// True if another ledger has as many addresses as this one.
+    /// True if another ledger has at least as many addresses as this one.
     fn is_outvoted(&self, cluster: &Cluster) -> bool {
         let ledgers =
             || self.by_address.values().map(|seen| &seen.ledger).filter(|ledger| !ledger.is_empty());
@@ -161,7 +165,8 @@ impl Succession {
         join_all(searches).await;
     }
 
-    /// Returns the cluster of a node, unless a restore has replaced it. Nothing else may be sent to the node before.
+    /// Returns the cluster of a node, or fails if the client must not use it. Call this before sending
+    /// anything else to the node.
     pub(crate) async fn admit(
         self: &Arc<Self>,
         address: &str,
@@ -177,7 +182,7 @@ impl Succession {
     async fn identify(self: &Arc<Self>, address: &str, target: &Target) -> Result<Arc<Cluster>, Status> {
         self.survey().await;
         let cluster = match Cluster::ask(target.channel.clone()).await {
-            // This is no node's port for clients, which the call itself will report.
+            // This is not a node's client port. The actual call will report that.
             Err(status) if status.code() == Code::Unimplemented => Cluster::default(),
             answer => answer?,
         };

@@ -224,7 +224,6 @@ fn normalize_whitespace(text: &str) -> String {
     }
 }
 
-/// Writes a line for each hash.
 fn hashes_to_lines(hashes: &[TreeHash]) -> String {
     hashes.iter().map(|hash| BASE64_STANDARD.encode(hash) + "\n").collect()
 }

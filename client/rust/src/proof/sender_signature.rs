@@ -1,8 +1,8 @@
-//! Seals: the signatures of senders over their messages.
+//! Sender signatures, which prove which system has sent the transactions of a message.
 //!
-//! A seal proves which system has sent the transactions of a message. Its certificate names the system. The
-//! transactions are the leaves of a [tree](super::tree), each as the ledger keeps it, and the sender signs
-//! the tree's root. So one signature covers thousands of transactions.
+//! The signature's certificate names the system. The transactions, each as the ledger stores it, are the
+//! leaves of a [tree](super::tree), and the sender signs the tree's root. So one signature covers thousands
+//! of transactions.
 
 use super::tree::{TreeHash, leaf_hash, root};
 use crate::caller::Caller;
@@ -45,11 +45,11 @@ pub(crate) fn seal(pair: &CertificateKeyPair, transactions: &mut [Bytes]) -> Opt
     })
 }
 
-/// Checks the signature of a sender at the time of its message. Returns the sender.
+/// Checks a sender signature at the time of its message. Returns the sender.
 ///
-/// The certificate must be valid within ten minutes of that time. Clocks differ, and nodes learn of a
-/// revocation a little later. Without this tolerance, a message that was just on its way would look invented
-/// for ever.
+/// The certificate must be valid within ten minutes of that time, because clocks differ, and nodes learn of a
+/// revocation a little later. Without this tolerance, a message that was in transit at that moment would look
+/// forged for ever.
 ///
 /// # Errors
 /// The reason why the signature or the certificate is refused.
@@ -87,7 +87,7 @@ pub fn may_sign(names: &[Name], caller: &Caller) -> bool {
     names.iter().any(|name| name.speaks_for(caller) || shares_province(name))
 }
 
-/// True if one of these names may sign both for a caller and this call.
+/// True if one of these names may sign this type of call for this caller.
 pub fn may_sign_call(names: &[Name], caller: &Caller, call: &pb::transaction::Call) -> bool {
     names.iter().any(|name| match (name, caller, call) {
         (

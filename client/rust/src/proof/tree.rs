@@ -24,7 +24,6 @@ pub type TreeHash = [u8; 32];
 /// for the other.
 const LEAF_PREFIX: u8 = 0;
 
-/// The first byte of what is hashed for a parent.
 const PARENT_PREFIX: u8 = 1;
 
 /// The number of leaves in the left half of a tree of at least two leaves.

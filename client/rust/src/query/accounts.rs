@@ -13,7 +13,7 @@ use tonic::{Request, Status, Streaming};
 /// every few seconds.
 const MESSAGE_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// The keeper of some accounts.
+/// The area or province whose accounts are listed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Keeper {
     /// An area, by its six digits.
@@ -32,7 +32,8 @@ pub struct Accounts {
     totals: Option<pb::AccountTotals>,
 }
 
-/// A list of what a province's own book must show, which is being read. All its rows are true at one log index.
+/// A stream of the amounts that a province's book must show for its accounts. All rows are as of one log
+/// index.
 #[derive(Debug)]
 pub struct BookAccounts {
     /// The latest message, with the rows that were not returned yet.
@@ -136,7 +137,7 @@ impl BookAccounts {
         super::reply_index(self.part.header.as_ref())
     }
 
-    /// True if the province keeps its accounts in its own book at that index.
+    /// True if the province's accounts are externally held at that index.
     pub fn is_outside(&self) -> bool {
         self.part.outside
     }

@@ -32,8 +32,8 @@ impl Client {
         Call::new(self, pb::CreditAccount { person, amount: amount.to_string(), period })
     }
 
-    /// Takes over the quota that a donor had set in the first wallet, as the agency that keeps the
-    /// donor's account.
+    /// Imports the quota that a donor had set in the earlier wallet system (医保钱包 1.0), as the agency that
+    /// keeps the donor's account.
     pub fn import_quota(&self, relation: impl Into<String>, amount: Yuan) -> Call<pb::ImportQuota> {
         Call::new(self, pb::ImportQuota { relation: relation.into(), amount: amount.to_string() })
     }
@@ -82,8 +82,8 @@ impl Client {
         Call::new(self, pb::MoveWithinProvince { person: person.into(), to: to.into() })
     }
 
-    /// Applies for a transfer to another province. The person or the agency may do so. The receipt
-    /// names the case.
+    /// Applies for a transfer to another province. The person or the agency may do so. The result has the id
+    /// of the case.
     pub fn apply_transfer(
         &self,
         person: impl Into<String>,

@@ -50,7 +50,7 @@ impl Client {
         Call::new(self, pb::DebitAccount { person, amount: None, reason: reason as i32, reference })
     }
 
-    /// Says from a date on if a province keeps its accounts outside the ledger, in its own book. See
+    /// Sets whether a province's accounts are externally held, in its own book, from a date on. See
     /// [`Call::applications_lapse_after`].
     pub fn set_account_keeping(
         &self,
@@ -101,8 +101,8 @@ impl Client {
         Call::new(self, pb::SetCoverage { person: person.into(), covered })
     }
 
-    /// Takes over a relation that began on a day ("2025-03-01") in the province's books, as the agency that
-    /// insures the donor. It is active at once, and the receipt names it.
+    /// Imports a relation that began on a day ("2025-03-01") in the province's books, as the agency that
+    /// insures the donor. It is active at once, and the result has its id.
     pub fn import_relation(
         &self,
         donor: impl Into<String>,
@@ -149,7 +149,7 @@ impl Call<pb::FundQuota> {
         self
     }
 
-    /// This is quota of the first wallet, as in [`Client::import_quota`].
+    /// Marks the quota as imported from the earlier wallet system, as in [`Client::import_quota`].
     pub fn imported(mut self) -> Call<pb::FundQuota> {
         self.payload.imported = true;
         self

@@ -74,7 +74,7 @@ impl Client {
         Call::new(self, pb::SetPersonKeys { fingerprints })
     }
 
-    /// Says that a province has entered again what a restore has lost.
+    /// Reports that a province has re-entered the transactions that a restore has lost.
     pub fn report_caught_up(&self, province: impl Into<String>) -> Call<pb::ReportCaughtUp> {
         Call::new(self, pb::ReportCaughtUp { province: province.into(), ..Default::default() })
     }

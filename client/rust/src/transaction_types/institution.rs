@@ -46,7 +46,7 @@ impl Client {
         Call::new(self, settle)
     }
 
-    /// Holds money for a personal share until it is confirmed, voided or expired. The receipt names
+    /// Holds money for a personal share until it is confirmed, voided or expired. The result has the id of
     /// the hold. All options of [`Client::settle`] are available.
     pub fn authorise_spend(
         &self,
@@ -93,7 +93,7 @@ impl Client {
         Call::new(self, pb::ReversePayment { reference: reference.into() })
     }
 
-    /// Says that the till has aid on a bill which a restore has lost. No money moves.
+    /// Reports that the till has recorded aid for a bill whose payment a restore has lost. No money moves.
     pub fn report_lost_bill(&self, bill: impl Into<String>) -> Call<pb::ReportLostBill> {
         Call::new(self, pb::ReportLostBill { bill: bill.into() })
     }

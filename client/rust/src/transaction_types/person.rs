@@ -20,8 +20,8 @@ impl Client {
         Call::new(self, pb::DeactivateWallet { person: person.into() })
     }
 
-    /// Proposes a relation, as one of its two parties. `kinship` is the beneficiary's relationship
-    /// to the donor. The receipt names the relation. Since October 2026, a donor's proposal begins the
+    /// Proposes a relation, as one of its two parties. `kinship` is the beneficiary's relationship to the
+    /// donor. The result has the id of the relation. Since October 2026, a donor's proposal begins the
     /// relation at once.
     ///
     /// See also [`Call::direct`] and [`Client::enrol_and_propose`].

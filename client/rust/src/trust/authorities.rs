@@ -51,7 +51,7 @@ impl Holder {
 #[error("{message}")]
 pub struct CertificateRefused {
     message: String,
-    /// The reason as TLS reports it, which has only a few.
+    /// The coarser reason that TLS can report.
     kind: CertificateError,
 }
 
@@ -153,8 +153,8 @@ impl Authorities {
         &self.lists
     }
 
-    /// The lists that have named a checked certificate, and that its issuer has not signed. The key of an intermediate authority
-    /// comes only with such a certificate.
+    /// The lists that name a checked certificate, but were not signed by its issuer. An intermediate
+    /// authority's key is known only from such a certificate.
     pub fn wrongly_signed_lists(&self) -> Vec<&CertificateRevocationListDer<'static>> {
         let positions = self.wrongly_signed.lock().unwrap_or_else(PoisonError::into_inner);
         positions.iter().map(|position| &self.lists[*position]).collect()
@@ -196,8 +196,8 @@ impl Authorities {
         self.check_at(ledger, chain, now, usage, |_, _| false)
     }
 
-    /// Checks a certificate like [`check`](Authorities::check). `is_excused` decides if a list that
-    /// revokes it does not count.
+    /// Checks a certificate like [`check`](Authorities::check), but ignores a list's revocation of it if
+    /// `is_excused` returns true.
     fn check_at(
         &self,
         ledger: &str,
@@ -299,8 +299,8 @@ impl Authorities {
         Ok(Holder { names, serial, until: SystemTime::UNIX_EPOCH + Duration::from_secs(until) })
     }
 
-    /// If the list at a position has only suspended some certificates (`certificateHold`), the later lists of its issuer that
-    /// lack them. The caller must verify these lists.
+    /// The lists that lift a suspension: if the list at `position` has only suspended these certificates
+    /// (`certificateHold`), its issuer's later lists that omit them. The caller must verify these lists.
     fn lifting_lists(
         &self,
         position: usize,
@@ -377,7 +377,6 @@ impl Authorities {
     }
 }
 
-/// True if a list has one of these serial numbers.
 fn names_any(list: &CertRevocationList<'_>, serials: &[Vec<u8>]) -> bool {
     serials.iter().any(|serial| !matches!(list.find_serial(serial), Ok(None)))
 }

@@ -22,7 +22,7 @@ pub struct Checked<S> {
     usage: KeyUsage,
     expires_at: SystemTime,
     last_check: Instant,
-    /// The keyring's count of pinned lists at the last check.
+    /// The keyring's `pin_count` at the last check.
     pin_count: u64,
 }
 

@@ -1,11 +1,11 @@
-//! Names for one job, which allow a part of what the name of their agency allows.
+//! Certificate names for a *job*: a role, such as gateway or loader, with a subset of its agency's rights.
 
 use super::segment::{digits, is_person};
 use proto::v1::transaction::Call;
 use proto::v1::{CreditKind, DebitReason, ExportTable};
 use std::fmt;
 
-/// The maximum length of a person in the name of a job.
+/// The maximum length of a person's login in a job name.
 const MAX_PERSON_CHARS: usize = 32;
 /// The length of the shortest number of an identity card. The ledger records names, and no such number may enter it.
 const IDENTITY_CARD_DIGITS: usize = 15;
@@ -25,12 +25,12 @@ pub enum Office {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[non_exhaustive]
 pub enum Job {
-    /// `gateway/32`: speaks for the institutions of a province, presents its premiums, and reads those payments.
+    /// `gateway/32`: acts for the institutions of a province, submits its premiums, and reads those payments.
     Gateway(u8),
     /// `bridge/32`: keeps a province's own book in step with the ledger.
     Bridge(u8),
     /// `reader/32` or `reader/320500`: reads what the agency reads, and sends nothing. A person's name may
-    /// follow. The nation's reader is `auditor`.
+    /// follow. The national agency's reader is `auditor`.
     Reader {
         /// The agency.
         office: Office,
@@ -89,7 +89,7 @@ impl Job {
         }
     }
 
-    /// True if this call belongs to the job. The caller is checked apart from that.
+    /// True if this job may make this call. The caller is checked separately.
     pub fn includes(&self, call: &Call) -> bool {
         match (self, call) {
             (Job::Gateway(_) | Job::Staff { .. } | Job::Desk(_), _) => true,

@@ -41,9 +41,9 @@ struct Inner {
     folder: PathBuf,
     /// A folder with further revocation lists.
     lists: Option<PathBuf>,
-    /// Revocation lists that count whatever happens to the files. It is locked during a reload.
+    /// Revocation lists that stay in force whatever happens to the files. The mutex is held during a reload.
     pinned: Mutex<Files>,
-    /// The number of times that those lists were set.
+    /// How often the pinned lists have been set.
     pin_count: AtomicU64,
     loaded: Mutex<Loaded>,
 }
@@ -115,7 +115,7 @@ pub enum Purpose {
 impl Purpose {
     /// Ranks a certificate for this purpose. The lowest rank fits best: it is that of the name with the most rights.
     fn rank(&self, pair: &CertificateKeyPair) -> usize {
-        // The jobs of people read all that their agency reads. Those of programs do not.
+        // Staff and readers may read all that their agency may. The jobs of programs may not.
         let is_personal = |name: &Name| matches!(name, Name::Job(Job::Staff { .. } | Job::Reader { .. }));
         let rank = |order: &[&dyn Fn(&Name) -> bool]| {
             order.iter().position(|fits| pair.names.iter().any(*fits)).unwrap_or(order.len())
@@ -222,10 +222,10 @@ impl Keyring {
         keyring
     }
 
-    /// Lets these revocation lists (DER) count from now on, whatever happens to the files. They replace those of the last
-    /// call. This reads the folder, so it may block.
+    /// Keeps these revocation lists (DER) in force, whatever happens to the files. They replace those of the
+    /// last call. This reads the folder, so it may block.
     pub fn pin_lists<'a>(&self, lists: impl IntoIterator<Item = &'a [u8]>) {
-        // No file has a slash in its name.
+        // The slash keeps these names from colliding with real files.
         let named =
             lists.into_iter().enumerate().map(|(number, list)| (format!("/{number}.crl"), list.to_vec()));
         *self.0.pinned.lock().unwrap_or_else(PoisonError::into_inner) = named.collect();
@@ -340,7 +340,6 @@ impl FolderContents {
         });
     }
 
-    /// Describes the files that cannot be read.
     fn errors(&self) -> Vec<String> {
         self.unreadable.iter().map(|(name, error)| format!("{name}: {error}")).collect()
     }

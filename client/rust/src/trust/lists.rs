@@ -1,7 +1,7 @@
 //! Revocation lists: their files, their signatures and their dates.
 //!
-//! A signature is checked by the library and with the algorithms that check certificates. So a list that is verified here also
-//! counts there.
+//! Signatures are verified with the same library and algorithms as certificates. So a list that passes here
+//! also takes effect when certificates are checked.
 
 use super::crypto::signature_algorithms;
 use der::asn1::{AnyRef, BitStringRef, GeneralizedTime, UtcTime};
@@ -23,7 +23,7 @@ const OTHER_ALGORITHM: &str = "its signature has an algorithm that is not accept
 /// The message for a PEM file that cannot be read. The library's own message would list its bytes.
 pub(super) const DAMAGED: &str = "it is damaged or cut off";
 
-/// What some authorities know of a revocation list's signature.
+/// The result of checking a revocation list's signature against some authorities.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ListSignature {
     /// The authority at this position has signed the list.
@@ -57,7 +57,6 @@ impl ListSignature {
     }
 }
 
-/// The three parts of a list.
 struct SignedList<'a> {
     body: &'a [u8],
     algorithm: &'a [u8],

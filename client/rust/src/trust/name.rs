@@ -26,8 +26,8 @@ pub enum Name {
     Platform,
     /// `auditor`: reads everything and writes nothing.
     Auditor,
-    /// `operator` or `operator/32`: operates the cluster, or the nodes of one province. A person's
-    /// name may follow, for the administration log.
+    /// `operator` or `operator/32`: operates the cluster, or the nodes of one province. A person's name may
+    /// follow, for the audit log.
     Operator {
         /// The province, for operators of one province's nodes.
         province: Option<u8>,

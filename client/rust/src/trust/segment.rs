@@ -1,6 +1,6 @@
 //! The parts of a name between its slashes: codes and persons.
 
-/// Reads a code with so many digits.
+/// Parses exactly `count` digits.
 pub(super) fn digits(text: &str, count: usize) -> Option<u64> {
     let is_valid =
         text.len() == count && text.bytes().all(|byte| byte.is_ascii_digit()) && !text.starts_with('0');

@@ -44,7 +44,6 @@ pub enum Audience {
     Browsers,
 }
 
-/// Checks the certificate at the other end.
 #[derive(Debug)]
 struct PeerVerifier {
     keys: Arc<Keys>,
@@ -151,7 +150,8 @@ impl ClientCertVerifier for PeerVerifier {
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
         if self.optional {
-            // An official's browser may send a certificate for something else. It then counts as one without.
+            // An official's browser may send an unrelated certificate. It is then treated as a client without
+            // a certificate.
             return Ok(ClientCertVerified::assertion());
         }
         let checked = self.check(leaf, chain, now, KeyUsage::client_auth());
@@ -235,8 +235,8 @@ fn unwrap_tls_error(error: io::Error) -> io::Error {
 pub type TlsConnection = Checked<TlsStream<TcpStream>>;
 
 impl NodeConnector {
-    /// Creates a connector for an address, with the certificate for a purpose. `check_node` is the node
-    /// that must answer, if only one may.
+    /// Creates a connector for an address, with the certificate for a purpose. `node` is the node that must
+    /// answer, if only one may.
     pub fn new(keyring: &Keyring, purpose: &Purpose, address: &str, node: Option<u64>) -> NodeConnector {
         let file = keyring.keys().pair(purpose).file.clone();
         NodeConnector { keyring: keyring.clone(), file, address: address.to_owned(), node }

@@ -1,10 +1,10 @@
-//! The text of a cell, as its owner sees it.
+//! Formats a cell as a spreadsheet displays it.
 
 use super::{DATE_MARKER, NUMBER_MARKER};
 use crate::text::is_blank;
 use calamine::{Data, ExcelDateTime};
 
-/// The words in a number format that make its numbers something else than yuan.
+/// Words in a number format that indicate a unit other than yuan.
 pub(super) const UNITS: [&str; 4] = ["万", "亿", "千元", "百元"];
 const MAX_PADDED_DIGITS: usize = 64;
 /// The serial number of the first day after the year 9999.
@@ -29,8 +29,8 @@ impl NumberFormat {
         if !code.is_empty() && code.bytes().all(|byte| byte == b'0') {
             return NumberFormat::Padded(code.len().min(MAX_PADDED_DIGITS));
         }
-        // A format such as `0!.0,"万"` divides what it shows, by a literal point or by a comma after the digits. Its
-        // number is still in yuan.
+        // A format such as `0!.0,"万"` scales only the display, by a literal point or by a comma after the
+        // digits. The stored number is still in yuan.
         let has_literal_point = ["!.", "\\.", "\".\""].iter().any(|point| code.contains(point));
         let divides =
             has_literal_point || code.rsplit(['0', '#']).next().is_some_and(|end| end.starts_with(','));
@@ -61,7 +61,7 @@ fn display_text(text: &str) -> String {
     text.trim_matches(is_blank).replace(['\r', '\n'], " ")
 }
 
-/// Rounds a number to the fifteen digits that a spreadsheet shows. Further digits are errors of calculation.
+/// Rounds a number to the fifteen digits that a spreadsheet shows. Further digits are floating-point noise.
 fn display_number(number: f64) -> f64 {
     format!("{number:.14e}").parse().unwrap_or(number)
 }

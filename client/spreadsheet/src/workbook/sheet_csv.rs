@@ -18,10 +18,11 @@ pub(super) struct TextCell {
     pub text: String,
 }
 
-/// Merged cells that reach into the current row, with the text of the first.
+/// A merged range that extends into the current row, with the text of its first cell.
 type OpenMerge = (Dimensions, String);
 
-/// Writes cells that come row by row. It ends with the first row that passes `enough_bytes`, and returns the bytes written.
+/// Writes cells, which must be in row order. Stops after the row that exceeds `enough_bytes`, and returns the
+/// bytes written.
 pub(super) fn write_csv(
     cells: impl Iterator<Item = Result<TextCell, String>>,
     mut merges: Vec<Dimensions>,
@@ -78,8 +79,8 @@ pub(super) fn write_error(error: io::Error) -> String {
     )
 }
 
-/// Repeats the text of merged cells in each of their rows, and clears the cells that they hide. `below` has the merged cells
-/// that have not begun, the last ones first. `rows` reaches from the current row to the next one that is not empty.
+/// Repeats the text of each merged range in all its rows, and clears the cells that it covers. `below` holds
+/// the ranges not yet reached, in reverse order. `rows` runs from the current row to the next non-empty row.
 fn apply_merges(
     below: &mut Vec<Dimensions>,
     open: &mut Vec<OpenMerge>,
@@ -105,7 +106,7 @@ fn apply_merges(
     }
 }
 
-/// The text of a column in a row, which grows to hold it.
+/// The cell at `column`, extending the row if it is too short.
 fn cell_mut(texts: &mut Vec<String>, column: u32) -> &mut String {
     let column = column as usize;
     if texts.len() <= column {

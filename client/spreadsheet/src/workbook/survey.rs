@@ -1,5 +1,5 @@
-//! Goes through a workbook's file before calamine reads it. That shows a wrong checksum, because calamine stops before the
-//! end of a part; what a small file would expand to; and the number formats, which calamine shows only of xlsx.
+//! Scans a workbook file before calamine reads it. The scan verifies checksums (calamine stops before the end
+//! of a zip entry), limits the expanded size, and finds number formats (calamine reports them only for xlsx).
 
 use super::display::{NumberFormat, UNITS};
 use super::{damaged, too_large};
@@ -11,7 +11,7 @@ use zip::ZipArchive;
 
 /// The largest file in xls or ods, whose cells are all held in memory.
 const MAX_LOADED_FILE_BYTES: u64 = 32 << 20;
-/// The most cells of such a file, with the empty ones between them.
+/// The most cells in an xls or ods file, including empty cells between filled ones.
 pub const MAX_LOADED_CELLS: u64 = 5_000_000;
 /// The most text in the cells of an ods file.
 const MAX_LOADED_TEXT_BYTES: u64 = 128 << 20;
@@ -35,7 +35,7 @@ pub enum Format {
     Ods,
 }
 
-/// The number formats that a file in xls or ods defines. Any of its numbers may have one.
+/// The number formats of an xls or ods file. Which cells use them is unknown.
 #[derive(Clone, Copy, Default)]
 pub struct UnseenFormats {
     pub has_zeros: bool,
@@ -46,7 +46,7 @@ pub struct UnseenFormats {
 pub struct Survey {
     pub format: Format,
     pub unseen_formats: UnseenFormats,
-    /// True if the program that wrote the file has left its formulas to the spreadsheet. Their results are 0 then.
+    /// True if the file asks for its formulas to be calculated on opening. Their stored results are then 0.
     pub is_uncalculated: bool,
     pub formulas: u64,
     pub merges: u64,
@@ -117,7 +117,7 @@ impl Survey {
 /// Counts the cells of an ods file, in which an attribute repeats a cell or a row any number of times.
 #[derive(Default)]
 struct OdsCells {
-    /// The cells of the sheets before this one, and the text of all.
+    /// The number of cells in earlier sheets, and the bytes of text in all sheets so far.
     cells: u64,
     text_bytes: u64,
     /// The rows and the columns up to the end of the current cell.
@@ -127,7 +127,7 @@ struct OdsCells {
     height: u64,
     width: u64,
     row_copies: u64,
-    /// The number of cells that have the current one's text.
+    /// How often the current cell is repeated. 0 outside a cell.
     copies: u64,
 }
 
@@ -173,7 +173,7 @@ impl OdsCells {
                 }
             }
             Event::Text(text) if self.copies > 0 => text_bytes = text.len() as u64,
-            // Outside the cells, the text is that of the formats.
+            // Text outside a cell belongs to a number format.
             Event::Text(text) => formats.has_unit |= UNITS.iter().any(|unit| text.contains(unit)),
             Event::End(tag) if tag.local_name().as_ref().ends_with("table-cell") => self.copies = 0,
             _ => {}
@@ -228,7 +228,8 @@ pub fn too_many_cells() -> String {
     )
 }
 
-/// The code in the record of a format. None if the two lengths in it disagree, because the bytes are then no such record.
+/// Parses the format code from an xls FORMAT record. None if its two length fields disagree, as the bytes are
+/// then not such a record.
 fn format_code(record: &[u8]) -> Option<String> {
     let (&[low, high, _, _, characters, 0, is_wide @ (0 | 1)], rest) = record.split_first_chunk()? else {
         return None;

@@ -24,7 +24,6 @@ struct RowId {
 }
 
 impl RowId {
-    /// Reads the id of the current row.
     fn read(reader: &TableReader) -> Result<RowId, String> {
         reader.read("row", || tr!("a row such as 1311-0-2: keep the column as text"), RowId::parse)
     }
@@ -73,7 +72,8 @@ pub fn diff(ours: &Path, theirs: &Path, max_listed: usize) -> Result<Diff, CliEr
             (None, Some(_)) => Ordering::Greater,
             (Some(ours), Some(theirs)) => ours.id.cmp(&theirs.id),
         };
-        // The row with the smaller id has no counterpart. Neither has the second row with an id in one file.
+        // The row with the smaller id is missing from the other file. A duplicate id within one file is
+        // treated the same way.
         let ours = if order.is_le() { our_next } else { None };
         let theirs = if order.is_ge() { their_next } else { None };
         if ours != theirs {

@@ -91,7 +91,7 @@ pub struct RowCount {
 /// One difference.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Difference {
-    /// The name of the row. Empty in a summary.
+    /// The id of the movement. Empty in a summary.
     pub row: String,
     /// The payer, according to our statement.
     pub payer: Area,
@@ -258,7 +258,8 @@ fn pages_in(path: &Path) -> Result<Vec<PageKind>, CliError> {
     for kind in PageKind::ALL {
         match open(path, kind) {
             Ok(_) => found.push(kind),
-            // A page that is there and cannot be read, such as one on two sheets, must not be left out.
+            // A page that exists but cannot be read, such as one split over two sheets, must not be skipped
+            // silently.
             Err(error) if has_page(path, kind) => return Err(error),
             Err(error) => first_error = first_error.or(Some(error)),
         }
@@ -314,7 +315,7 @@ impl StatementId {
     /// Reads the month and the province from a row.
     pub fn read_from_row(&mut self, reader: &TableReader) -> Result<(), String> {
         if reader.has("month") {
-            // More text than a month says that it is preliminary.
+            // Any text after the month marks the statement as preliminary.
             self.is_preliminary = reader.cell("month")?.len() > MONTH_EXAMPLE.len();
             self.month = Some(reader.read("month", || tr!("a month such as 2026-10"), parse_month)?);
         }

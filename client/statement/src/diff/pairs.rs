@@ -38,7 +38,8 @@ impl PairAmounts {
     }
 }
 
-/// The rows of a summary. Each is seen from the area with the smaller code, which is the payer of its key.
+/// The rows of a summary. Each is normalized to the view of the area with the smaller code, which the key has
+/// as `payer`.
 type Pairs = BTreeMap<Parties, PairAmounts>;
 
 pub fn diff(ours: &Path, theirs: &Path, max_listed: usize) -> Result<Diff, CliError> {

@@ -1,4 +1,5 @@
-//! Reads the marks in the payment order. Each one stands for the lines of one province and direction.
+//! Reads the marks in the payment order. Each mark applies to the clearing lines of one province and
+//! direction.
 
 use super::MarkEntry;
 use super::{LINES_SHEET, Mark, ORDER_SHEET, read_mark};
@@ -18,9 +19,9 @@ pub struct Order {
     other: Province,
     mark: Mark,
     number: String,
-    /// The amount in fen that is confirmed or paid, as the row has it.
+    /// The amount in fen that the row says is confirmed or paid.
     stated: i128,
-    /// The sum of the lines that the row covers, which must be the same.
+    /// The sum of the lines that the row covers. It must equal `stated`.
     summed: i128,
 }
 
@@ -113,7 +114,7 @@ pub fn effective_mark(
 
     if order.mark == Mark::Confirm {
         order.summed += line.fen("line")?;
-        // An order never confirms a disputed line. Somebody must look at it and mark it by itself.
+        // A payment order never confirms a disputed line, which must be reviewed and marked individually.
         let is_disputed = !line.cell("disputes")?.is_empty();
         return Ok(if is_disputed || own.is_some() { own } else { Some(ordered) });
     }

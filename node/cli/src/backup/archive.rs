@@ -52,7 +52,7 @@ pub(crate) async fn fill_gaps(nodes: &Nodes, out: &Path, cluster: &str) -> Resul
     Ok(())
 }
 
-/// Describes a node, which must be in the expected cluster.
+/// Fetches a node's server info, and fails if it is not in the `expected` cluster.
 async fn info_of(node: &Connection, expected: Option<&str>) -> Result<v1::ServerInfoResponse, Error> {
     let info = node.server_info("backup log").await.map_err(Error::Node)?;
     if expected.is_some_and(|cluster| cluster != info.cluster) {
@@ -64,7 +64,7 @@ async fn info_of(node: &Connection, expected: Option<&str>) -> Result<v1::Server
     Ok(info)
 }
 
-/// Archives what the folder lacks. Returns the log index that the cluster had reached before.
+/// Archives the log entries that the folder lacks. Returns the leader's log index from before the fetch.
 pub(crate) async fn fetch(nodes: &Nodes, out: &Path, expected: Option<&str>) -> Result<u64, Error> {
     let mut gap = None;
     let mut result = try_each_node(nodes, async |node| log_from(node, expected, out, &mut gap).await).await;
@@ -73,7 +73,7 @@ pub(crate) async fn fetch(nodes: &Nodes, out: &Path, expected: Option<&str>) -> 
             archive(node, info_of(node, Some(&cluster)).await?, out, until + 1..=u64::MAX).await
         };
         result = try_each_node(nodes, after_gap).await;
-        // With this archive, the next run begins after the gap by itself.
+        // Once this archive exists, later runs start after the gap.
         if matches!(result, Ok(NodeResult { value: Some(_), .. })) {
             show::warning(tr!(
                 "no node that answers has log entries {from} to {until}: the archive goes on behind the backup of index {until}",
@@ -100,7 +100,7 @@ struct Gap {
 
 /// Archives the log entries of one node that the folder does not have. Returns none if there are none.
 ///
-/// Notes a gap if the node no longer has them, and the folder has a newer backup.
+/// Sets `gap` if the node has compacted those entries, and the folder has a newer backup.
 async fn log_from(
     node: &Connection,
     expected: Option<&str>,
@@ -127,7 +127,8 @@ async fn log_from(
     result
 }
 
-/// Fails if a node's log lacks the last entry that a folder has. Files of both histories would not restore together.
+/// Fails if the node's log lacks the folder's last entry. The histories have then diverged, and their files
+/// could not be restored together.
 pub(crate) async fn check_same_history(
     node: &Connection,
     folder: &BackupFolder,
@@ -140,7 +141,7 @@ pub(crate) async fn check_same_history(
     let Some(newest) = backups.chain(archives.last().map(|(_, head)| head.until)).max() else {
         return Ok(());
     };
-    // An archive may be empty. A damaged one is found and replaced by the checks of the service.
+    // Skip empty and damaged archives. The backup service finds and replaces damaged ones.
     let last_entry = archives.iter().rev().find_map(|(path, _)| {
         let mut last = None;
         let visit = |index, bytes: &[u8]| {
@@ -196,7 +197,7 @@ async fn archive(
         }
     }
     writer.finish()?;
-    // The archive only counts after it was read back.
+    // Read the archive back before giving it its final name.
     backup::read_archive(&file.part.path, |_, _| Ok(()))?;
     let path = out.join(archive_name(&head));
     file.part.rename(&path)?;

@@ -1,4 +1,5 @@
-//! Chooses the files that a restore reads. It never stops short of what the folder once had, unless it is told to.
+//! Chooses the files that a restore reads. Without `--until`, it refuses to restore less than the folder is
+//! known to have held.
 
 use crate::backup::inspect::describe;
 use crate::backup::integrity::{check_readable, known_files};
@@ -50,12 +51,12 @@ pub fn parse_time(text: &str) -> Option<Stamp> {
 }
 
 impl Choice {
-    /// The same choice for one cluster.
+    /// A copy of this choice, restricted to one cluster.
     pub(crate) fn of_cluster(&self, cluster: &str) -> Choice {
         Choice { cluster: Some(cluster.into()), ..self.clone() }
     }
 
-    /// The files for this choice.
+    /// Plans which files to restore.
     pub fn source(&self) -> Result<RestorePlan, CliError> {
         let all = self.read_folders()?;
         let mut folder = all.clone();
@@ -82,7 +83,7 @@ impl Choice {
         folder.plan_restore(Some(index)).ok_or_else(|| self.out_of_range(index))
     }
 
-    /// Fails if a plan would give up the work of a later cluster, unless `--until` says so.
+    /// Fails if the plan would discard a successor cluster's work, unless `--until` is given.
     pub fn check_not_replaced(&self, plan: &RestorePlan) -> Result<(), CliError> {
         for folder in self.folders().filter(|_| self.until.is_none()) {
             if let Some(successor) =
@@ -99,7 +100,8 @@ impl Choice {
         Ok(())
     }
 
-    /// Fails if `--log` names a folder that has nothing of a cluster. It would pass for one without later entries.
+    /// Fails if the `--log` folder has no file of the cluster. A wrong folder would otherwise look as if
+    /// there were no later entries.
     fn check_log_folder(&self, cluster: &str) -> Result<(), CliError> {
         let Some(log) = &self.log else { return Ok(()) };
         let folder = BackupFolder::list(log).map_err(from_fault)?;
@@ -111,7 +113,7 @@ impl Choice {
         Err(CliError::new(Exit::NotFound, message).next(tr!("--log with the folder of its archives")))
     }
 
-    /// The highest log index of any cluster in the files beside the chosen ones.
+    /// The highest log index of any cluster in the folders of `--from` and `--log`.
     pub fn highest_index(&self) -> Result<u64, CliError> {
         let mut highest = 0;
         for folder in self.folders() {
@@ -120,7 +122,7 @@ impl Choice {
         Ok(highest)
     }
 
-    /// The last log index up to a time. Only a later entry proves that none is missing.
+    /// The last log index up to `time`. A later entry must exist, to prove completeness.
     fn index_at(&self, folder: &BackupFolder, time: Stamp) -> Result<u64, CliError> {
         let backup = folder.backups.iter().rfind(|(_, head)| head.ledger_time <= time.0);
         let Some(plan) = backup.and_then(|(path, head)| folder.plan_from_backup(path, head, None)) else {
@@ -158,7 +160,7 @@ impl Choice {
         }
     }
 
-    /// Fails if the folder has had later entries than a plan reaches.
+    /// Fails if the folder has, or once had, log entries beyond the end of the plan.
     fn check_complete(&self, folder: &BackupFolder, plan: &RestorePlan) -> Result<(), CliError> {
         let place = self.from.display();
         let next = tr!(
@@ -196,7 +198,8 @@ impl Choice {
         Ok(())
     }
 
-    /// Fails if an earlier cluster would stand in for one that has lost its backups.
+    /// Fails if the newest cluster has no intact backup, so that an older cluster is not restored by
+    /// accident.
     pub(crate) fn check_newest_cluster(&self, folder: &BackupFolder) -> Result<(), CliError> {
         let Some(newest) = known_files(&self.from)?.into_iter().max_by_key(|file| file.index) else {
             return Ok(());
@@ -214,8 +217,8 @@ impl Choice {
         self.log.as_deref().into_iter().chain([own])
     }
 
-    /// Leaves only the backups of one cluster. A rehearsal's cluster looks like the successor of the real one, so no rule can
-    /// choose between them.
+    /// Keeps only the backups of one cluster. The user must choose among several, because a restore rehearsal
+    /// looks like the real cluster's successor.
     fn choose_cluster(&self, folder: &mut BackupFolder) -> Result<(), CliError> {
         let newest = folder.newest_backups();
         let is_chosen =

@@ -11,17 +11,18 @@ use tonic::Status;
 /// The reason for which a backup or an archive was not stored.
 #[derive(Clone, Debug)]
 pub enum Error {
-    /// A node does not answer, lags, or refuses. Another one may do.
+    /// A node does not answer, lags, or refuses. Another node may succeed.
     Node(CliError),
-    /// A node no longer has the wanted log entries. If none has, only a new backup lets the archive go on.
+    /// A node has compacted the wanted log entries. If all nodes have, archiving can only resume after a new
+    /// backup.
     LogCompacted(CliError),
-    /// A node lacks entries that the folder has. Unless it only lags, nothing more may be stored.
+    /// A node lacks entries that the folder has. Unless it only lags, the histories have diverged: stop.
     OtherHistory(CliError),
     /// The folder has no backup that the log could continue.
     NoBackup(PathBuf),
     /// A backup or an archive is damaged, or cannot be read.
     Fault(Fault),
-    /// Only a person can help.
+    /// Any other error. It needs an operator.
     Other(CliError),
 }
 

@@ -1,4 +1,4 @@
-//! Writes to the folder of the backups. It may be on a share, and other users may own its files.
+//! Writes to the backup folder, which may be on a network share, and may hold other users' files.
 
 use crate::show;
 use program::files::{PartialFile, folder_of, io_error, with_suffix};
@@ -11,7 +11,8 @@ use std::path::{Path, PathBuf};
 /// A file that is being written, and can be read back meanwhile.
 pub(crate) struct LockedFile {
     pub part: PartialFile,
-    /// Keeps other commands away. On SMB, a lock on the file itself would forbid reading it back.
+    /// A separate lock file, which excludes other commands. On SMB, locking the file itself would prevent
+    /// reading it back.
     _lock: PartialFile,
 }
 
@@ -33,9 +34,10 @@ pub(crate) fn check_exists(out: &Path) -> Result<(), CliError> {
     Err(error.next(tr!("mount its disk, or make the folder")))
 }
 
-/// Updates the modification time of a file that is still needed. Old backups are deleted by the time of their files.
+/// Updates the modification time of a file that is still needed, so that a cleanup by file age does not
+/// delete it.
 pub(crate) fn touch(path: &Path) {
-    // Everybody who may write a file may give it the present time. Only its owner may name a time.
+    // `UTIME_NOW` needs only write permission, while an explicit time needs ownership.
     let now = Timespec { tv_sec: 0, tv_nsec: UTIME_NOW };
     let times = Timestamps { last_access: now, last_modification: now };
     if let Err(cause) = utimensat(CWD, path, &times, AtFlags::empty()) {
@@ -45,7 +47,7 @@ pub(crate) fn touch(path: &Path) {
     }
 }
 
-/// Gives a damaged file a name that no command takes for a backup.
+/// Renames a damaged file to `*.damaged`, so that no command uses it.
 pub(crate) fn quarantine(path: &Path, damage: &CliError) -> Result<(), CliError> {
     let aside = with_suffix(path, ".damaged");
     fs::rename(path, &aside).map_err(|error| io_error("write", &aside, &error))?;
@@ -54,7 +56,8 @@ pub(crate) fn quarantine(path: &Path, damage: &CliError) -> Result<(), CliError>
     Ok(())
 }
 
-/// The places for the temporary folder of a backup. A state needs folders that can be synced, and some shares have none.
+/// Where a test restore may create its scratch folder. It must sync directories, which some network shares
+/// cannot do.
 pub(crate) fn scratch_parents(backup: &Path) -> Vec<PathBuf> {
     let beside = folder_of(backup);
     match File::open(beside).and_then(|folder| folder.sync_all()) {

@@ -1,4 +1,4 @@
-//! `gongji backup inspect`: describes backups by their heads.
+//! `gongji backup inspect`: describes backups from their file headers.
 
 use crate::backup::integrity;
 use crate::fault::from_fault;

@@ -1,6 +1,7 @@
-//! Finds the damaged files of a folder of backups, and sets them aside, so that they are fetched again like missing ones.
+//! Finds and quarantines damaged files in a backup folder, so that they are fetched again like missing ones.
 //!
-//! `CLUSTER.checked` lists the files that a restore to the present needs, as they were when they were last read.
+//! The record `CLUSTER.checked` lists the files needed to restore the latest state, each with its size and
+//! modification time when last verified.
 
 use crate::backup::folder::quarantine;
 use crate::fault::from_fault;
@@ -20,10 +21,10 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 const RECORD_EXTENSION: &str = ".checked";
-/// An unchanged archive is read again after this time. The daily backup reads its full backup.
+/// The interval for verifying unchanged archives. Full backups are verified by the daily backup.
 const RECHECK_MS: u64 = 3_600_000;
 
-/// A backup or an archive, by its name alone. It may have been set aside.
+/// A backup or an archive, as described by its file name alone. It may be quarantined.
 pub(crate) struct NamedFile {
     pub path: PathBuf,
     pub cluster: String,
@@ -58,13 +59,13 @@ impl NamedFile {
     }
 }
 
-/// The files of a folder that have the names which this program gives.
+/// The backups and archives in a folder, recognized by their names.
 pub(crate) fn named_files(folder: &Path) -> Result<Vec<NamedFile>, CliError> {
     let all = node::state::files::list(folder).map_err(from_fault)?;
     Ok(all.into_iter().filter_map(|(_, path)| NamedFile::parse(path)).collect())
 }
 
-/// The same, with the files that the last check has seen there.
+/// Like `named_files`, plus the files in the `.checked` records, even if they are gone.
 pub(crate) fn known_files(folder: &Path) -> Result<Vec<NamedFile>, CliError> {
     let mut files = named_files(folder)?;
     for (name, path) in node::state::files::list(folder).map_err(from_fault)? {
@@ -77,7 +78,8 @@ pub(crate) fn known_files(folder: &Path) -> Result<Vec<NamedFile>, CliError> {
     Ok(files)
 }
 
-/// The files that have the names which this program gives, but are missing from what was read of their folder.
+/// The files that are named like backups or archives, but could not be loaded into `read`. Quarantined files
+/// are left out.
 fn unusable_files(path: &Path, read: &BackupFolder) -> Result<Vec<NamedFile>, CliError> {
     let backups = read.backups.iter().map(|(path, _)| path);
     let usable: BTreeSet<&PathBuf> = backups.chain(read.archives.iter().map(|(path, _)| path)).collect();
@@ -86,7 +88,7 @@ fn unusable_files(path: &Path, read: &BackupFolder) -> Result<Vec<NamedFile>, Cl
     Ok(files)
 }
 
-/// Fails if this user may not read a backup or an archive. The file would pass for a damaged one, and be given up.
+/// Fails if this user may not read a backup or an archive, which would otherwise be skipped as damaged.
 pub(crate) fn check_readable(path: &Path, read: &BackupFolder) -> Result<(), CliError> {
     let is_denied = |file: &NamedFile| {
         fs::File::open(&file.path).is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied)
@@ -112,7 +114,7 @@ pub(crate) fn check_heads(path: &Path, read: &BackupFolder, cluster: Option<&str
         .next(tr!("take the file from another copy of the folder; or move it away, and gongji backup run fetches what a node still has")))
 }
 
-/// A file at the time when it was found intact.
+/// The size and modification time of a file, and when it was found intact.
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 struct Checked {
     bytes: u64,
@@ -122,13 +124,13 @@ struct Checked {
 
 type Record = BTreeMap<String, Checked>;
 
-/// Without a record, all files are read again.
+/// A missing record counts as empty, so all files are verified.
 fn read_record(path: &Path) -> Record {
     fs::read(path).ok().and_then(|bytes| serde_json::from_slice(&bytes).ok()).unwrap_or_default()
 }
 
-/// Checks the files that a restore to the present needs. Those in `just_read` are known to be intact. Returns the log
-/// index that the intact files reach, if there is a backup among them.
+/// Verifies the files needed to restore the latest state, except those in `just_read`, which are known to be
+/// intact. Returns the log index that the intact files reach, or none if there is no intact backup.
 pub(crate) fn check_newest(
     out: &Path,
     cluster: &str,
@@ -178,7 +180,7 @@ pub(crate) fn check_newest(
     }
 }
 
-/// Sets the backups aside whose heads are damaged, and the changes that have lost their full backup.
+/// Quarantines backups with damaged headers, and differential backups whose full backup is lost.
 fn set_aside_unlisted(out: &Path, cluster: &str, folder: &BackupFolder) -> Result<(), CliError> {
     let mut files = named_files(out)?;
     files.retain(|file| file.cluster == cluster && !file.is_archive() && !file.is_set_aside());
@@ -186,7 +188,7 @@ fn set_aside_unlisted(out: &Path, cluster: &str, folder: &BackupFolder) -> Resul
     files.iter().try_for_each(|file| keep_if_intact(&file.path).map(drop))
 }
 
-/// Reads the files from before a log index.
+/// Verifies the files from before a log index.
 pub(crate) fn check_older(out: &Path, cluster: &str, before: u64) -> Result<(), CliError> {
     for file in named_files(out)? {
         let is_older = file.index < before || file.index == before && file.is_archive();
@@ -197,7 +199,7 @@ pub(crate) fn check_older(out: &Path, cluster: &str, before: u64) -> Result<(), 
     Ok(())
 }
 
-/// Reads a whole file. Returns false if it was damaged, and is set aside now.
+/// Verifies a whole file. If it is damaged, quarantines it and returns false.
 pub(crate) fn keep_if_intact(path: &Path) -> Result<bool, CliError> {
     let read = if is_archive(path) { verify_archive(path) } else { backup::verify_backup(path).map(drop) };
     match read {

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use tokio::time::timeout;
 use tonic::Status;
 
-/// The most log entries that a node may lack to be asked first.
+/// A node that lags by more log entries than this is tried after the others.
 const MAX_LAG_ENTRIES: u64 = 1_000;
 /// The time that a node gets to apply what the leader has applied.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
@@ -22,8 +22,8 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 /// The result of a request to one of the nodes.
 pub(crate) struct NodeResult<T> {
     pub value: T,
-    /// The leader's log index before the request. If no node has reached that, their data is saved all the same, but this
-    /// is an error.
+    /// The leader's log index before the request. An error if no node has reached it: the data is still
+    /// saved, but may be stale.
     pub freshness: Result<u64, Error>,
 }
 
@@ -124,7 +124,8 @@ fn addresses_by_preference(
     candidates.sort();
 
     let mut addresses: Vec<String> = candidates.into_iter().map(|(_, _, address)| address).collect();
-    // The refusal of that node tells a caller without any node of its own what is wrong.
+    // If the caller may operate no node, try the connected one anyway, because its refusal explains the
+    // problem.
     let has_own_node = status.nodes.iter().any(|node| may_operate(info, node.node));
     if (!has_own_node || may_operate(info, info.node))
         && !addresses.iter().any(|address| address == connected)

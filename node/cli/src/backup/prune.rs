@@ -26,7 +26,7 @@ pub(crate) struct Retention {
     pub tested: Option<u64>,
 }
 
-/// Deletes what killed runs have left.
+/// Deletes the temporary files that killed runs have left.
 pub(crate) fn remove_remains(out: &Path) {
     crate::temp_dir::remove_abandoned(SCRATCH_NAME, out);
     for part in ["backup.part", "log.part"].map(|name| out.join(name)) {
@@ -64,7 +64,7 @@ pub(crate) fn prune(out: &Path, retention: &Retention) -> Result<(), CliError> {
     }
 }
 
-/// Says why the oldest full backup stays. Warns if only a missing test restore keeps it.
+/// Prints the kept full backups. Warns if a missing test restore prevents pruning.
 pub(crate) fn explain_kept(out: &Path, retention: &Retention) -> Result<(), CliError> {
     let folder = BackupFolder::list(out).map_err(from_fault)?;
     let is_full = |head: &&BackupHead| head.cluster == retention.cluster && head.base.is_none();

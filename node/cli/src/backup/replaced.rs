@@ -9,7 +9,8 @@ pub(crate) fn schedule_path(out: &Path, cluster: &str) -> PathBuf {
     out.join(format!("{cluster}.schedule"))
 }
 
-/// The cluster that a restore has made in place of this one, if the service has run for it. That of a rehearsal has no service.
+/// The cluster that a restore has created to replace `cluster`. Only one with a schedule file counts, because
+/// the backup service never runs for a rehearsal.
 pub(crate) fn successor(out: &Path, cluster: &str, index: u64) -> Result<Option<String>, CliError> {
     let is_successor = |other: &&NamedFile| {
         other.cluster != cluster

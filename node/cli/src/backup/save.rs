@@ -62,7 +62,8 @@ pub(crate) async fn confirm(nodes: &Nodes, head: &BackupHead) -> Result<(), Erro
     try_each_node(nodes, tell).await?.freshness.map(drop)
 }
 
-/// Takes a backup, and reads it back. One from a node without a leader is stored, too, but that is an error.
+/// Takes a backup, and reads it back. If the node has no leader, the backup is still stored, but an error is
+/// returned.
 pub(crate) async fn store(nodes: &Nodes, out: &Path, changes: bool) -> Result<SavedBackup, Error> {
     let target = target(out)?;
     if changes && matches!(target, Target::File(_)) {
@@ -124,7 +125,6 @@ async fn save_changes(
     saved
 }
 
-/// Asks for the changes since a log index, or for a full backup.
 async fn request_backup(
     node: &Connection,
     since: Option<u64>,
@@ -182,7 +182,8 @@ async fn save_from(node: &Connection, target: &Target, since: Option<u64>) -> Re
     }
     file.part.sync()?;
     bar.finish_and_clear();
-    // The backup only counts after it was read back. Changes are read together with their full backup.
+    // Read the backup back before giving it its final name. A differential backup is verified together with
+    // its full backup.
     let written = file.part.path.clone();
     let head = node::host::blocking(move || backup::verify_backup(&written)).await.map_err(Fault::from)??;
     if let Some(damage) = damage {

@@ -33,7 +33,7 @@ pub(crate) struct Folder {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Step {
     Nothing,
-    /// The last backup has failed a moment ago.
+    /// Waits, because the last backup failed only recently.
     Pause,
     /// Takes the changes since the last full backup.
     Changes,
@@ -41,9 +41,9 @@ pub(crate) enum Step {
 }
 
 impl Schedule {
-    /// The step that is due, with a full backup after this many days.
+    /// The step that is due. `full_every` is the number of days between full backups.
     pub fn next_step(&self, now: u64, full_every: u16, folder: Folder) -> Step {
-        // A time far in the future comes from a wrong clock, and must not end the backups.
+        // A timestamp far in the future comes from a wrong clock, and must not suspend backups until then.
         let is_over = |since: u64, span: u64| now.abs_diff(since) >= span;
         let has_failed = self.attempted != self.verified;
         let is_due = has_failed || folder.is_full_lost || folder.has_gap || is_over(self.verified, DAY_MS);
@@ -58,7 +58,7 @@ impl Schedule {
         }
     }
 
-    /// A lost or damaged file only causes an early backup.
+    /// A missing or damaged schedule only causes an early backup.
     pub fn read(path: &Path) -> Schedule {
         std::fs::read(path).ok().and_then(|bytes| serde_json::from_slice(&bytes).ok()).unwrap_or_default()
     }

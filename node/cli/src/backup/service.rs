@@ -1,8 +1,8 @@
 //! `gongji backup run`: one run of the backup service, which a timer starts every minute.
 //!
-//! It deletes outdated files, checks the others, and archives the log. Once a day, it also takes a backup and verifies it. The log
-//! is archived meanwhile, because that can take hours. A run succeeds only if the folder restores up to its start, and
-//! then tells the cluster so.
+//! It deletes outdated files, checks the others, and archives the log. Once a day, it also takes a backup and
+//! verifies it. That can take hours, so archiving continues meanwhile. A run succeeds only if the folder can
+//! restore the ledger as of the run's start, and then reports this to the cluster.
 
 use crate::backup::folder::check_exists;
 use crate::backup::nodes::try_each_node;
@@ -26,7 +26,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 const ARCHIVE_INTERVAL: Duration = Duration::from_secs(60);
-/// The time before the end of its certificate from which the service says so.
+/// The service warns if its certificate expires within this many days.
 const EXPIRY_WARNING_DAYS: u64 = 30;
 
 /// The settings of the service.
@@ -45,12 +45,12 @@ pub struct RunArgs {
     keep: u16,
 }
 
-/// One run.
+/// One run of the backup service.
 struct Service<'a> {
     args: &'a RunArgs,
     cluster: String,
     ledger: String,
-    /// Its start, by the clocks of the voters.
+    /// The start of the run, by the voters' clocks.
     now: u64,
 }
 
@@ -148,7 +148,7 @@ impl Service<'_> {
         Ok(found.map(|(path, _)| path))
     }
 
-    /// A file is outdated only if this machine's clock agrees with the cluster's.
+    /// Deletes outdated files. Their age is judged by the earlier of this machine's clock and the cluster's.
     async fn prune(&self) -> Result<(), Error> {
         let now = self.now.min(clock::now().0);
         let retention = Retention {
@@ -164,7 +164,7 @@ impl Service<'_> {
         .await
     }
 
-    /// Lets the folder restore up to now.
+    /// Archives the log, and verifies the folder.
     async fn archive(&self, just_read: Vec<PathBuf>) -> Result<(), Error> {
         let RunArgs { nodes, out, .. } = self.args;
         let checked = self.check(just_read).await;

@@ -1,5 +1,5 @@
-//! `gongji backup test`: the test restore of each full backup. It can take more than a day, so it is a job of its own, which
-//! tells the service of its result by a file.
+//! `gongji backup test`: the test restore of each full backup. It can take more than a day, so it runs as a
+//! separate job, and passes its result to the backup service in a file.
 
 use crate::backup::folder::check_exists;
 use crate::backup::integrity::keep_if_intact;
@@ -32,7 +32,8 @@ impl Tested {
         out.join(format!("{cluster}.tested"))
     }
 
-    /// A lost or damaged file causes another test, and nothing is pruned until that has passed.
+    /// Reads the results. A missing or damaged file causes another test, and nothing is pruned until that
+    /// test has passed.
     pub fn read(out: &Path, cluster: &str) -> Tested {
         let bytes = std::fs::read(Tested::path(out, cluster)).unwrap_or_default();
         serde_json::from_slice(&bytes).unwrap_or_default()
@@ -75,7 +76,8 @@ pub fn test(out: &Path, scratch: Option<&Path>) -> Result<(), CliError> {
     };
     let written =
         program::files::replace(&file, &serde_json::to_string(&tested).expect("it has only numbers"));
-    // The service does not read a file again while its size and time stay the same. It replaces one that was set aside.
+    // Quarantine a damaged backup here, so that the service replaces it. The service does not reread a file
+    // whose size and time are unchanged.
     let checked = if result.is_err() { keep_if_intact(&plan.path).map(drop) } else { Ok(()) };
     result.and(written).and(checked)
 }

@@ -38,7 +38,7 @@ pub fn verify(choice: &Choice, scratch: Option<&Path>) -> Result<(), CliError> {
         return check_heads(&choice.from, &folder, choice.cluster.as_deref());
     }
 
-    // A rehearsal's cluster looks like the successor of the real one, so no cluster stands in for another.
+    // Verify every cluster, because a restore rehearsal cannot be told from the real cluster's successor.
     let mut clusters: BTreeSet<String> =
         named_files(&choice.from)?.into_iter().map(|file| file.cluster).collect();
     clusters.extend(folder.backups.iter().map(|(_, head)| head.cluster.clone()));
@@ -104,7 +104,7 @@ fn check_room(plan: &RestorePlan, scratch: &Path) -> Result<(), CliError> {
     Err(CliError::new(Exit::InputOutput, message))
 }
 
-/// Names the backups of a folder that these plans have not read.
+/// Prints the backups of a folder that these plans have not read.
 fn name_unchecked(folder: &BackupFolder, checked: &[RestorePlan]) {
     for newest in folder.newest_backups() {
         let Some(plan) = checked.iter().find(|plan| plan.backup.cluster == newest.cluster) else {

@@ -3,7 +3,7 @@
 use crate::cli_error::nearest;
 use workload::{Kind, Mix};
 
-/// The load of a province that follows the manual.
+/// The mix of a province set up as recommended.
 pub const DEFAULT: &str = "bill=70,revise=20,fund_quota=10";
 
 const KINDS: [(&str, Kind); 6] = [

@@ -31,9 +31,9 @@ const CREDIT_FEN: u64 = 10_000_000 * 100;
 const QUOTA_FEN: u64 = 5_000_000 * 100;
 /// The largest single payment, in fen.
 const MAX_PAYMENT_FEN: u64 = 300 * 100;
-/// Callers of batches, unless the user says otherwise.
+/// Default concurrency for batches.
 const DEFAULT_BATCH_CLIENTS: usize = 8;
-/// The same for callers of single transactions.
+/// Default concurrency for single transactions.
 const DEFAULT_CLIENTS: usize = 256;
 const CALL_TIMEOUT: Duration = Duration::from_secs(30);
 /// The longest time in which the nodes must agree at the end.
@@ -139,7 +139,7 @@ pub fn settings(folder: &Path, provinces: &[Province], voters: usize) -> Result<
     })
 }
 
-/// The running nodes of a cluster, for the functions of the command line.
+/// The connection arguments for a cluster's running nodes.
 pub fn nodes_of(cluster: &Cluster) -> Nodes {
     let addresses = cluster.running().into_iter().map(|node_index| cluster.address(node_index)).collect();
     Nodes { addresses, certs: cluster.keyring().map(|keyring| keyring.folder().to_path_buf()) }
@@ -191,7 +191,7 @@ async fn measure(args: BenchArgs) -> Result<Exit> {
         account_ratio: 0.0,
         seed,
     };
-    // The benchmark invents persons and their money. A node that cannot say has no key.
+    // Keep fake persons and money out of production. A node that cannot answer has no key.
     if gateway::has_scheme_started(&client).await.unwrap_or(false) {
         return Err(CliError::usage(tr!(
             "the scheme has been started in this ledger, so it is not one for tests"

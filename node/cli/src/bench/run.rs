@@ -71,13 +71,13 @@ pub struct Measurement {
 /// Numbers of transactions.
 #[derive(Clone, Debug, Default)]
 pub struct Counts {
-    /// Those that were done.
+    /// Successful transactions.
     pub done: u64,
-    /// Those that were refused, by reason.
+    /// Refused transactions, by reason.
     pub refused: BTreeMap<&'static str, u64>,
-    /// Those whose outcome stayed unknown.
+    /// Transactions whose outcome stayed unknown.
     pub unknown: u64,
-    /// Those that could not be sent, or were malformed.
+    /// Transactions that could not be sent, or were malformed.
     pub not_sent: u64,
     /// The message of the first such error.
     pub first_error: Option<String>,
@@ -132,7 +132,7 @@ pub async fn run(
         .rate
         .map(|rate| Arc::new(Schedule::new(rate, workload.batch, workload.warm_up + workload.duration)));
     let mut callers = JoinSet::new();
-    // Each caller draws from all families: two callers rarely meet at one account, as in life.
+    // Each caller draws from all families, so that contention on one account is rare, as in production.
     for number in 0..workload.clients as u64 {
         let traffic =
             Traffic::new(families.clone(), workload.profile.clone(), workload.seed.wrapping_add(number));
@@ -187,7 +187,7 @@ pub async fn run(
 /// A caller's turn to make a call.
 #[derive(Clone, Copy)]
 enum Turn {
-    /// A schedule has set this moment.
+    /// The call is due at this moment of the schedule.
     Scheduled(Instant),
     Immediate,
 }
@@ -203,7 +203,6 @@ impl Turn {
     }
 }
 
-/// One caller.
 struct Caller {
     client: Client,
     traffic: Traffic,
@@ -233,7 +232,6 @@ impl Caller {
         (transaction, prepared)
     }
 
-    /// Sends one transaction after the other.
     async fn send_singly(mut self, mode: Mode, submitter: Submitter) -> (Counts, Vec<u32>) {
         while let Some(turn) = self.next_turn().await {
             let (transaction, prepared) = self.next_transaction();
@@ -253,7 +251,7 @@ impl Caller {
 
     async fn send_batches(mut self, size: usize) -> (Counts, Vec<u32>) {
         while let Some(turn) = self.next_turn().await {
-            // A thousand whole transactions would not fit into the processor's cache.
+            // Keep only each `Creation`: a thousand whole transactions would not fit into the CPU cache.
             let transactions = (0..size).map(|_| self.next_transaction());
             let (creations, batch): (Vec<_>, Vec<_>) =
                 transactions.map(|(transaction, prepared)| (Creation::of(transaction), prepared)).unzip();

@@ -68,7 +68,8 @@ fn audit_stopped(dir: &Path, bar: &ProgressBar) -> Result<v1::AuditReport, CliEr
     })
 }
 
-/// Refuses a directory of another user. Opening a state writes files, which the node could not open any more.
+/// Refuses a data directory that another user owns. Opening the state creates files, which the node's user
+/// could then not open.
 fn check_owner(dir: &Path) -> Result<(), CliError> {
     let Some(owner) = other_owner(&dir.join("VERSION")) else { return Ok(()) };
     let place = dir.display();

@@ -1,4 +1,4 @@
-//! `gongji trail`: prints and checks the administration log of a node.
+//! `gongji trail`: prints and verifies the audit log of a node.
 
 use crate::cli_error::{CliError, Exit, from_fault};
 use crate::show;
@@ -34,7 +34,7 @@ pub fn run(args: &AuditLogArgs) -> Result<Exit, CliError> {
     }
     if !stored.contains(&audit_log::latest_end_file(data_dir)) {
         let message = tr!("the audit log has no signed end, so it may have been written anew or cut off");
-        // Versions that did not sign have left such logs.
+        // Older versions did not sign their logs.
         if keys.is_some() || lines.iter().any(|line| audit_log::mentions_signature(line)) {
             return Err(differs(message));
         }
@@ -43,8 +43,8 @@ pub fn run(args: &AuditLogArgs) -> Result<Exit, CliError> {
     Ok(Exit::Done)
 }
 
-/// Checks that the node has signed an end, and that the log has it. Without published keys, the key is that in
-/// the data directory.
+/// Verifies the node's signature in a signed-end file, and that the audit log still has the signed line.
+/// Without `published` keys, uses the key in the data directory.
 fn check_end(data_dir: &Path, path: &Path, published: Option<&[WitnessKey]>) -> Result<(), CliError> {
     let file = path.display();
     let end = SignedEnd::parse(&read(path)?);

@@ -1,6 +1,8 @@
-//! `gongji catch-up`: shows a province's checklist after a restore, compares its book, and reports when all is right.
+//! `gongji catch-up`: shows a province's checklist after a restore, compares its book, and reports to the
+//! ledger once every step is done.
 //!
-//! The ledger keeps the checklist, and the nodes refuse a report before it is done. So the command may run at any time, anywhere.
+//! The ledger keeps the checklist, and the nodes refuse an early report. So the command is safe to run at any
+//! time, anywhere.
 
 use crate::cli_error::{CliError, Exit};
 use crate::connect::{Nodes, RESPONSE_TIMEOUT, connect};
@@ -112,7 +114,7 @@ fn ensure_done(outcome: Outcome) -> Result<(), CliError> {
     }
 }
 
-/// Reports for the platform, or for a program on the checklist.
+/// Handles `--done` for the platform's bills or a program.
 async fn give_word(
     client: &Client,
     scope: &Scope,
@@ -147,7 +149,7 @@ async fn compare(
         let settings =
             args.bridge.as_deref().or(Some(Path::new(BRIDGE_SETTINGS)).filter(|usual| usual.exists()));
         let Some(settings) = settings else { return Ok(None) };
-        // The bridge tells the ledger itself.
+        // The bridge reports the result to the ledger itself.
         let beside = Some(own.with_file_name("gongji-bridge")).filter(|program| program.exists());
         let mut bridge = Command::new(beside.unwrap_or_else(|| "gongji-bridge".into()));
         return succeeds(bridge.arg("compare").arg("--config").arg(settings)).await.map(Some);

@@ -147,7 +147,7 @@ fn open_authority(folder: &Path) -> Result<Authority, CliError> {
     })
 }
 
-/// Says what a name allows, and which names allow less. Scripts read the standard output, so this is not there.
+/// Prints the rights of a name, and the names with fewer rights. Uses stderr, because scripts parse stdout.
 fn explain(name: &Name) {
     eprintln!("{name}: {}", rights_of(name));
     let narrower = match name {

@@ -19,7 +19,6 @@ use tonic::{Response, Status};
 
 /// The longest time that a command waits for a learner to catch up.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(600);
-/// The interval between two checks of a learner.
 const CATCH_UP_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The commands of `gongji cluster`.
@@ -257,7 +256,7 @@ async fn replace(nodes: &Nodes, lost: u64, member: &Member) -> Result<(), CliErr
     let added = operator.add_learner(member).await?;
     show::line(tr!("{} is a member and is catching up", node_label(new)));
     operator.wait_for_catch_up(member, added.index).await?;
-    // The autopilot may have given its vote to another node meanwhile.
+    // The autopilot may have replaced the lost voter meanwhile, so read the members again.
     let members = operator.node.status().await?.nodes;
     if members.iter().any(|status| status.node == lost && status.voter) {
         operator.promote(new).await?;
@@ -267,7 +266,7 @@ async fn replace(nodes: &Nodes, lost: u64, member: &Member) -> Result<(), CliErr
     if is_member {
         operator.pass_on_eligibility(lost, new).await?;
     }
-    // The leader knows a finished replacement from a mistyped id.
+    // The leader accepts an already removed id, but refuses a mistyped one.
     operator.remove(lost).await?;
     show::line(tr!("{} is no longer a member; its id is never used again", node_label(lost)));
     Ok(())
@@ -328,7 +327,8 @@ impl Operator {
                     if members.as_ref().is_some_and(|status| status.applied_index >= index) {
                         return Ok(());
                     }
-                    // The node that is asked may lag, or be starting. The leader refuses an id that was removed.
+                    // The queried node may not know the member yet. Adding it again is harmless, and fails if
+                    // its id was removed.
                     if members.is_none() {
                         self.add_learner(member).await?;
                     }

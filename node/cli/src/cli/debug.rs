@@ -102,7 +102,7 @@ impl Bundle {
         answered.len()
     }
 
-    /// The file. Every text in it has passed the mask.
+    /// Builds the zip file, masking sensitive data in every text.
     fn zip(mut self) -> io::Result<Vec<u8>> {
         let missing: Vec<String> = self.missing.iter().map(ToString::to_string).collect();
         let about = format!("gongji {}\n\n{}\n", crate::version::TEXT.as_str(), missing.join("\n\n"));
@@ -117,10 +117,9 @@ impl Bundle {
     }
 }
 
-/// The texts of one node.
 struct NodeTexts {
     node: u64,
-    /// Each text, after the name of its file.
+    /// Pairs of file name and content.
     texts: Vec<(&'static str, String)>,
 }
 
@@ -147,7 +146,8 @@ async fn collect_from_node(first: &Connection, address: &str) -> Result<NodeText
     Ok(NodeTexts { node: own.nodes.first().map_or(0, |status| status.node), texts })
 }
 
-/// The last whole lines of a file. A line that is cut could begin with a part of an id, which the mask would not know.
+/// The last complete lines of a file. A truncated line could begin with part of an id, which the mask would
+/// not recognize.
 fn tail_of(path: &Path) -> io::Result<String> {
     let mut file = File::open(path)?;
     let skipped = file.metadata()?.len().saturating_sub(MAX_LOG_BYTES);

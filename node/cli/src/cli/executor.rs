@@ -7,7 +7,8 @@ use tokio::runtime::Builder;
 /// the node must still be able to report its status.
 const MIN_NODE_THREADS: usize = 4;
 
-/// Runs a command on a new runtime with a thread for each core. More would only take turns, and slow down each call.
+/// Runs a command on a new runtime with one thread per core. More threads would only add contention and
+/// latency.
 pub fn block_on<T, E>(command: impl Future<Output = Result<T, E>>) -> anyhow::Result<T>
 where
     anyhow::Error: From<E>,
@@ -15,7 +16,8 @@ where
     with_threads(cores(), command)
 }
 
-/// Runs a command with so many concurrent callers. Threads without a caller would only be woken in vain.
+/// Like `block_on`, with at most one thread per concurrent caller, since spare threads only cause useless
+/// wake-ups.
 pub fn block_on_callers<T>(
     callers: usize,
     command: impl Future<Output = anyhow::Result<T>>,

@@ -159,7 +159,7 @@ async fn export(args: ExportArgs) -> Result<Exit, CliError> {
     }
 }
 
-/// Watches the journal from an index on. The node that has planned the export is asked first.
+/// Watches the journal from index `from`. The node that reported the export's range is tried first.
 fn start_watch(args: &ExportArgs, node: &Connection, from: u64) -> Result<Watch, CliError> {
     let others =
         args.nodes.addresses.iter().filter(|other| host_and_port(other) != host_and_port(&node.address));
@@ -176,7 +176,7 @@ fn start_watch(args: &ExportArgs, node: &Connection, from: u64) -> Result<Watch,
     Ok(watch)
 }
 
-/// Finds the first node that can say up to which index the export goes.
+/// Connects to the first node that can determine the export's range.
 async fn connect_and_plan(args: &ExportArgs) -> Result<(Connection, ExportRange), CliError> {
     let mut nodes = args.nodes.clone();
     let mut cut_off = None::<CliError>;
@@ -217,7 +217,8 @@ async fn plan(args: &ExportArgs, node: &Connection) -> Result<ExportRange, CliEr
     }
 }
 
-/// The node's status. Areas and institutions may not ask for it, and get the same facts without the digest.
+/// The node's status. Areas and institutions may not call `Status`, so they get the same facts from
+/// `ServerInfo`, without the digest.
 async fn status(args: &ExportArgs, node: &Connection) -> Result<v1::StatusResponse, CliError> {
     let request = v1::StatusRequest { local: true, digest_index: args.until.unwrap_or(0) };
     match node.cluster().status(request).await {
@@ -270,7 +271,6 @@ fn check_version(node: &str) -> Result<(), CliError> {
         .next(tr!("install gongji {version} on this machine", node)))
 }
 
-/// The reason why an export ended early.
 enum ExportError {
     /// The file could not be written.
     NotWritten(CliError),

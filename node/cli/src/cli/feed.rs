@@ -114,7 +114,7 @@ fn print(text: &str) -> io::Result<()> {
     out.write_all(text.as_bytes()).and_then(|()| out.flush())
 }
 
-/// The facts on which the lines of this run depend.
+/// The cluster, reader and format of this run.
 async fn source(node: &Connection, nodes: &Nodes, format: RowFormat) -> Result<FeedSource, CliError> {
     let cluster = node.ledger_info("feed", nodes, RESPONSE_TIMEOUT).await?.cluster;
     let reader = match &node.keyring {

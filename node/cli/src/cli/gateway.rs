@@ -58,8 +58,8 @@ impl SettingsSource {
     }
 }
 
-/// Returns warnings. A ledger that is down is only one of those: the service runs this check before each reload, and a
-/// running gateway makes the same checks by itself.
+/// Returns warnings. An unreachable ledger is only a warning, as systemd runs this before each reload, and a
+/// running gateway repeats the checks.
 async fn check_ledger(nodes: &Nodes, settings: &Settings) -> Result<Vec<String>, CliError> {
     settings.person_key_file.as_deref().map(read_key).transpose()?;
     let checked = async {
@@ -75,7 +75,8 @@ async fn check_ledger(nodes: &Nodes, settings: &Settings) -> Result<Vec<String>,
     }
 }
 
-/// Refuses a sandbox beside a real ledger. If the ledger cannot say, the sandbox refuses each request by itself.
+/// Refuses to run a sandbox against a production ledger. If the ledger does not answer now, the sandbox
+/// checks this for each request.
 async fn check_sandbox(nodes: &Nodes) -> Result<(), CliError> {
     if gateway::has_scheme_started(&nodes.client()?.within(PROBE_TIMEOUT)).await.unwrap_or(false) {
         let what = tr!("the scheme has been started in this ledger, so it is not one for tests");

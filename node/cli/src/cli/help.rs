@@ -66,7 +66,8 @@ fn with_examples(parent: &str, mut command: Command) -> Command {
         |line: &&str| line.strip_prefix(&path).is_some_and(|rest| rest.is_empty() || rest.starts_with(' '));
     let examples = program::help::examples_section(EXAMPLES.lines().filter(is_own));
 
-    // The text before the examples is translated here, because the catalogue does not have the two together.
+    // Translate the existing help before appending the examples, because the catalogue lacks the combined
+    // text.
     let append = |help: &StyledStr| {
         let help = help.to_string();
         format!("{}\n\n{examples}", chinese(&help).unwrap_or(&help))

@@ -151,7 +151,7 @@ struct Prepared {
     table: Table,
     /// None if the table is only checked.
     agency: Option<Agency>,
-    /// Keeps other loads away from the file.
+    /// A lock that prevents concurrent loads of the file.
     _lock: File,
 }
 
@@ -166,7 +166,7 @@ impl LoadArgs {
         let more_columns = options.ids_out.iter().map(|_| kinds::PERSON_NUMBER).collect();
         let reading = TableOptions { key, odd_numbers: self.odd_numbers.choice(), more_columns };
         let table = Table::open(&self.file, R::KIND, reading, &Terminal)?;
-        // Only a day without changes has an empty export.
+        // Only a file of daily changes may be empty.
         if table.count() == 0 && !R::KIND.has_several_rows {
             return Err(table.read_error(tr!("it has the headings, but no row below them")));
         }
@@ -181,12 +181,12 @@ impl LoadArgs {
 
 fn lock(path: &Path) -> Result<File, CliError> {
     let failed = |error: std::io::Error| read_error(path, error.to_string());
-    // The progress and the rejected rows are written beside it.
+    // The progress and the rejected rows are written next to the file.
     if !path.metadata().map_err(failed)?.is_file() {
         return Err(read_error(path, tr!("it is a folder or a pipe, not a file")));
     }
     let file = File::open(path).map_err(failed)?;
-    // Some network file systems have no locks. Nothing is booked twice without one either.
+    // Some network file systems have no locks. Even without a lock, nothing is booked twice.
     if matches!(file.try_lock(), Err(TryLockError::WouldBlock)) {
         let place = path.display();
         return Err(CliError::usage(tr!("{place} is being loaded by another gongji load", place))
@@ -216,7 +216,8 @@ pub async fn run(command: LoadCommand) -> Result<Exit, CliError> {
         LoadCommand::Persons { args, ids_out, .. } => {
             load::<PersonRow>(&args, Options { ids_out, ..Options::default() }).await
         }
-        // Every load compares all rows with the ledger, which may have changed since the same file was loaded.
+        // Always restart from the first row, because the ledger may have changed since this file was last
+        // loaded.
         LoadCommand::Institutions { args, max_ended } => {
             load::<InstitutionRow>(
                 &LoadArgs { restart: true, ..args },

@@ -1,4 +1,5 @@
-//! `gongji person`: the national key, and the ids that follow from it. Only a change of the key asks a node.
+//! `gongji person`: manages the pseudonymisation key, and derives person ids from it. Only `change-key`
+//! contacts a node.
 
 use crate::cli_error::{CliError, Exit};
 use crate::connect::{Nodes, connect};
@@ -82,7 +83,8 @@ pub fn run(command: PersonCommand) -> Result<Exit> {
             let new = read_new_key(&new_key)?;
             super::block_on(check_change(&nodes, &old, &new))?;
             let caller = province.map_or_else(|| json!({"national": {}}), |code| json!({"province": code}));
-            // Whoever was enrolled under an odd number needs a new id, too. The ledger refuses all others.
+            // Persons enrolled under an invalid identity number need a new id too. The ledger refuses those
+            // it does not know.
             print_lines(OddNumbers::Admit, |entry| {
                 let [person, new_id] = [&old, &new].map(|key| key.id(&entry.document).to_string());
                 json!({"caller": caller, "replace_id": {"person": person, "new_id": new_id, "file": case_number}}).to_string()
@@ -92,7 +94,8 @@ pub fn run(command: PersonCommand) -> Result<Exit> {
     Ok(Exit::Done)
 }
 
-/// Fails unless the ledger has both keys. Nobody else could compute the ids that follow from another new key.
+/// Fails unless the ledger has recorded both keys. Other parties could not compute ids derived from an
+/// unrecorded key.
 async fn check_change(nodes: &Nodes, old: &PersonKey, new: &PersonKey) -> Result<(), CliError> {
     connect(nodes, Purpose::Read).await?;
     let client = nodes.client()?;
@@ -104,10 +107,9 @@ async fn check_change(nodes: &Nodes, old: &PersonKey, new: &PersonKey) -> Result
     })
 }
 
-/// The name of the standard input in messages.
 const INPUT: &str = "stdin";
 
-/// Reads the list in the standard input. Numbers are no arguments, because other users can see those.
+/// Reads identity numbers from stdin. They are not taken as arguments, which other users could see.
 fn read_list(
     carried: &[String],
     odd: OddNumbers,
@@ -117,7 +119,8 @@ fn read_list(
     list::for_each(Path::new(INPUT), input, carried, odd, &Terminal, visit)
 }
 
-/// Prints one line for each row. Only their order links the two, so the first row without an id ends the command.
+/// Prints one line per input row. Lines match rows only by position, so the first invalid row ends the
+/// command.
 fn print_lines(odd: OddNumbers, format_line: impl Fn(&ListEntry) -> String) -> Result<()> {
     let mut out = BufWriter::new(io::stdout().lock());
     read_list(&[], odd, |entry| {

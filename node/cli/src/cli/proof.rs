@@ -89,7 +89,7 @@ pub async fn run(command: ProofCommand) -> Result<Exit, CliError> {
     }
 }
 
-/// Reads a text, however it was saved.
+/// Reads a text file, detecting its encoding.
 fn read(path: &Path) -> Result<String, CliError> {
     let text = File::open(path).and_then(program::text::read_to_string);
     text.map_err(|error| {
@@ -104,12 +104,12 @@ fn write_output(path: &Path, text: &str) -> Result<Exit, CliError> {
     Ok(Exit::Done)
 }
 
-/// The reason why a text is refused. A download that failed leaves an empty file, which nobody has changed.
+/// The reason why a text is refused. An empty file gets its own message, as it suggests a failed download
+/// rather than tampering.
 fn cause(text: &str, error: impl ToString) -> String {
     if text.trim().is_empty() { tr!("it is empty") } else { error.to_string() }
 }
 
-/// Reads an earlier head.
 fn read_earlier_head(path: &Path) -> Result<TreeHead, CliError> {
     let text = read(path)?;
     let head = text.parse::<Continuation>().map_err(|error| {
@@ -130,7 +130,6 @@ fn read_policy(path: &Path) -> Result<(String, WitnessPolicy), CliError> {
     Ok((keys, policy))
 }
 
-/// Checks a receipt or a head.
 fn verify(path: &Path, since: Option<&Path>, witnesses: &Path) -> Result<Exit, CliError> {
     let (_, witnesses) = read_policy(witnesses)?;
     let text = read(path)?;
@@ -171,7 +170,6 @@ fn explain(refused: ProofRefused) -> String {
     }
 }
 
-/// Describes a head that was checked.
 fn describe_head(head: &Continuation, since: Option<&TreeHead>, quorum: &Quorum) -> String {
     let size = head.head().size;
     let history = match since {

@@ -23,7 +23,6 @@ use std::str::FromStr;
 use tonic::transport::Channel;
 use tonic::{Response, Status};
 
-/// The number of records of one page.
 const PAGE_ROWS: u32 = 1_000;
 
 /// Arguments of `query`.
@@ -43,14 +42,13 @@ pub struct QueryArgs {
     output: Output,
 }
 
-/// Sorts a command into the help, which lists the commands in the order of their examples.
+/// Orders a subcommand in the help by the position of its first example in `examples.txt`.
 fn in_order(command: clap::Command) -> clap::Command {
     let is_example = |line: &str| line.split(' ').skip(1).take(2).eq(["query", command.get_name()]);
     let position = include_str!("examples.txt").lines().position(is_example);
     command.display_order(position.unwrap_or(usize::MAX))
 }
 
-/// The consistency of the answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct ConsistencyArg(v1::consistency::Level);
 
@@ -248,7 +246,6 @@ enum RelationSide {
 }
 
 impl RelationSide {
-    /// The side as the API names it.
     fn to_proto(self) -> i32 {
         match self {
             RelationSide::Donor => v1::Side::Donor.into(),
@@ -270,7 +267,7 @@ pub async fn run(mut args: QueryArgs) -> Result<Exit> {
     let key = overview::resolve_person(&mut args.what)?;
     let node = connect(&args.nodes, Purpose::Read).await?;
     if let Some(key) = key {
-        // The query may be one that needs no leader.
+        // Read locally, as the query may need no leader.
         crate::person_key::check(&key, &args.nodes.client()?.reading(client::Consistency::Local)).await?;
     }
     let consistency = Some(v1::Consistency { level: Some(args.consistency.0) });
@@ -287,7 +284,7 @@ pub async fn run(mut args: QueryArgs) -> Result<Exit> {
 struct QueryResult {
     /// The response as JSON.
     response: Value,
-    /// The same for people.
+    /// The response as text for people.
     text: String,
 }
 
@@ -356,7 +353,6 @@ impl QueryRunner {
         Ok(JsonCodec::of(A::NAME).write(answer.get_ref()))
     }
 
-    /// Runs a query.
     async fn ask(&mut self, what: What) -> Result<QueryResult, CliError> {
         let consistency = self.consistency;
         Ok(match what {
@@ -443,7 +439,8 @@ impl QueryRunner {
         })
     }
 
-    /// The balances of a person. Only the person's record tells whether the ledger knows the whole account.
+    /// The balances of a person. The person's record is read too, because it tells whether the account is
+    /// externally held.
     async fn balances(&mut self, person: String) -> Result<QueryResult, CliError> {
         let (response, name) = Record::Balances { person: person.clone() }.ask(self).await?;
         let owner = ask!(self.get_person(v1::GetPersonRequest { person, consistency: self.consistency }));
@@ -608,7 +605,6 @@ impl QueryRunner {
     }
 }
 
-// The columns of lists.
 const BILL: [&str; 9] =
     ["payment", "at", "institution", "bill", "amount", "aid", "recovered", "debt", "state"];
 const GRANT: [&str; 6] = ["at", "relation", "beneficiary", "kinship", "amount", "state"];

@@ -23,7 +23,7 @@ use std::path::PathBuf;
 use tonic::Status;
 use tonic::transport::Channel;
 
-/// The name of all requests in errors.
+/// The step name used in error messages.
 const STEP: &str = "reconcile";
 
 #[derive(Debug, clap::Args)]
@@ -157,7 +157,6 @@ struct DayTotals {
 }
 
 impl Reconciliation {
-    /// Reads a day from a node, and adds it.
     async fn fetch_day(
         &mut self,
         node: &Connection,
@@ -197,7 +196,6 @@ impl Reconciliation {
         Err(call_error(Status::unavailable("the day ended without its totals")))
     }
 
-    /// Adds the totals of a day.
     fn add_totals(&mut self, day: String, totals: Vec<v1::ReconcileTotal>) {
         let day_net = net(&totals);
         if let Some(days) = &mut self.days
@@ -224,7 +222,6 @@ impl Reconciliation {
     }
 }
 
-/// Compares a row of the ledger with the other side's rows.
 async fn compare_row(
     node: &Connection,
     client: &mut QueryClient<Channel>,
@@ -244,7 +241,8 @@ async fn compare_row(
         is_undone: !row.is_refund && !row.refund.is_empty(),
     };
 
-    // The other side may know a refund by the platform's number for the cancellation, which only the payment has.
+    // The other side may identify a refund by the platform's cancellation number, which is stored only on the
+    // payment.
     if row.is_refund && !is_premium && comparison.find(&row, parts).is_none() {
         let request = v1::GetPaymentRequest { payment: row.payment.clone(), ..Default::default() };
         let response = client.get_payment(request).await.map_err(node.call_error(STEP))?;

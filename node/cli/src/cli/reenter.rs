@@ -1,4 +1,4 @@
-//! `gongji reenter`: enters the payments and cancellations again that a restored ledger has lost.
+//! `gongji reenter`: re-enters the payments and cancellations that a restored ledger has lost.
 
 mod checks;
 mod file;
@@ -55,7 +55,7 @@ pub async fn run(args: ReenterArgs) -> Result<Exit, CliError> {
     connect(&args.nodes, Purpose::Read).await?;
     let client = args.nodes.client()?;
     let key_status = check_key(&client, &key).await?;
-    // Below rule level 9, no province can report.
+    // Catch-up reports need rule level 9.
     let can_report = key_status != KeyStatus::NotRequired;
     let restore = last_restore(&client).await.map_err(explain)?;
     let has_reported =
@@ -125,7 +125,7 @@ fn explain(interruption: Interruption) -> CliError {
     }
 }
 
-/// The name of a doubt for programs, and the words for people.
+/// A doubt's machine-readable name, and its explanation for people.
 fn describe(doubt: Doubt) -> (&'static str, String) {
     match doubt {
         Doubt::RowsDiffer => (

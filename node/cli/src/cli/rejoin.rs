@@ -52,7 +52,7 @@ pub async fn run(args: RejoinArgs) -> Result<Exit, CliError> {
             show::line(tr!("node {node} belongs to cluster {cluster} already", node, cluster));
             return Ok(Exit::Done);
         }
-        // The ids of restored clusters begin with their time.
+        // The ids of restored clusters begin with a timestamp, so they sort by age.
         let is_later = Restore::of(&cluster).is_some() && cluster < info.cluster;
         if !cluster.is_empty() && cluster != info.ledger && !is_later {
             return Err(wrong_cluster(tr!(

@@ -17,7 +17,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 const SPINNER_INTERVAL: Duration = Duration::from_millis(200);
-/// The difference between ledger time and the clocks from which it gets a warning.
+/// A warning is printed if ledger time is ahead by more than this.
 const MAX_CLOCK_ERROR_MS: u64 = 60_000;
 
 #[derive(Debug, clap::Args)]
@@ -88,7 +88,7 @@ pub fn run(args: &RestoreArgs) -> Result<Exit, CliError> {
 
 pub fn recover(args: &Recover) -> Result<Exit, CliError> {
     require_own_disk(&args.first.data_dir)?;
-    // No node has applied an entry that panics, so no archive goes further.
+    // `--before-entry` needs no `--log`: no archive passes an entry that panics.
     let is_log_needed = args.log.is_none() && !args.no_backups && args.before_entry.is_none();
     if is_log_needed && args.accept_loss {
         return Err(CliError::usage(tr!(

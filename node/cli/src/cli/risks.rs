@@ -39,7 +39,7 @@ pub async fn run(args: RisksArgs) -> Result<Exit, CliError> {
     let report = Rankings::read(&client, args.month, args.rows.into()).await?;
     if args.output == Output::Json {
         let mut json = serde_json::json!({"aid": report.to_json()});
-        // A script would take a missing list for a month without findings. It fails at a text.
+        // Put a message in these unsupported fields, so a script fails instead of seeing no findings.
         for field in ["risks", "clusters", "total"] {
             json[field] = program::i18n::in_english(|| program::removed::step(&format!(".{field}"))).into();
         }

@@ -1,8 +1,8 @@
 //! `gongji send`: sends one transaction whose fields are given as flags, and explains its outcome.
 //!
-//! [`transaction_types`] reads the verbs and their fields from the descriptors of the API, and [`flags`] makes commands of them. So a
-//! new verb needs no code here. [`caller`] finds the caller, [`replacement`] keeps the other fields of a setting, and
-//! [`answer`] puts the outcome into words.
+//! [`transaction_types`] reads the transaction types and their fields from the API's descriptors, and
+//! [`flags`] turns them into commands. So a new transaction type needs no code here. [`caller`] finds the
+//! caller, [`replacement`] keeps the other fields of a setting, and [`answer`] describes the outcome.
 
 mod answer;
 mod caller;
@@ -71,7 +71,8 @@ pub async fn run(args: SendArgs) -> Result<Exit, CliError> {
     let now = resolve_now(&mut call, &args.nodes).await?;
     let roles = Roles::of(keyring.as_ref());
     let request = Request::new(call, request_id, named, &roles)?;
-    // A failure to send says nothing about an earlier attempt, and a new request id might repeat that one.
+    // An earlier attempt may have succeeded even if this one fails, and a new request id would apply it
+    // twice.
     let not_sent = |error: CliError| match args.request_id {
         Some(_) if !args.forecast => {
             error.because(tr!("an earlier attempt may have been done: keep --request-id when you try again"))
@@ -118,7 +119,8 @@ pub async fn run(args: SendArgs) -> Result<Exit, CliError> {
                     "nothing was undone: {caller} has sent no request with that id. If another office has, give --caller",
                     caller
                 );
-                // A till reverses whatever has had no answer. An office means a transaction that it knows of.
+                // Only a till reverses requests that may never have arrived. For other callers, it is an
+                // error.
                 if !matches!(request.caller, Caller::Institution(_)) {
                     return Err(CliError::new(Exit::NotFound, text));
                 }
@@ -132,7 +134,7 @@ pub async fn run(args: SendArgs) -> Result<Exit, CliError> {
         Ok(Outcome::Reversed { by, .. }) => Err(answer::reversed(&by)),
         Ok(Outcome::Refused(refused)) => {
             let error = answer::refused(&refused, &caller, args.forecast);
-            // The ledger does not remember these refusals, so a copy that is still on its way may be done.
+            // The ledger does not record these refusals, so a duplicate that is still in flight may succeed.
             let may_be_done_later = matches!(refused.reason, Reason::RequestTooEarly | Reason::NotBegun);
             if may_be_done_later && !args.forecast {
                 return Err(error.because(program::i18n::hint(refused.reason)).next(retry_line));
@@ -150,7 +152,7 @@ fn finds_no_original(event: &proto::v1::Event) -> bool {
     matches!(&event.kind, Some(Kind::Reversed(reversed)) if reversed.found() == Original::NotArrived)
 }
 
-/// Puts the cluster's time in the place of each "now".
+/// Replaces each field value "now" with the cluster's time.
 async fn resolve_now(call: &mut Call, nodes: &Nodes) -> Result<Option<EffectiveTime>, CliError> {
     let fields = call.fields_for_now();
     if fields.is_empty() {
@@ -172,7 +174,8 @@ struct Request {
 }
 
 impl Request {
-    /// Makes the transaction, and checks it as a node would. So an identity number in the place of an id is never sent.
+    /// Builds the transaction, and validates it as a node would, so that an identity number typed instead of
+    /// a person id is never sent.
     fn new(mut call: Call, id: RequestId, named: Option<Caller>, roles: &Roles) -> Result<Request, CliError> {
         if let Some(Caller::Institution(code)) = named.as_ref().or(roles.only_caller()) {
             call.set_default("institution", code);

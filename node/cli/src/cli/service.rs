@@ -37,7 +37,7 @@ impl Ports {
         let mut stdout = io::stdout();
         writeln!(stdout, "{line}")?;
         stdout.flush()?;
-        // The service runs on if systemd does not listen.
+        // Keep running even if systemd cannot be notified.
         sd_notify::notify(&[sd_notify::NotifyState::Ready]).ok();
         Ok(())
     }
@@ -49,7 +49,8 @@ async fn listen(address: SocketAddr, next: &str) -> Result<TcpListener, CliError
     })
 }
 
-/// Notes which key for persons a service has read, and warns if it is short, or if other users can read it, too.
+/// Logs the fingerprint of the pseudonymisation key, and warns if the key is short or readable by other
+/// users.
 pub fn report_person_key(key: &str, file: Option<&Path>, format: LogFormat) {
     match format {
         LogFormat::Json => tracing::info!(fingerprint = %key, "the pseudonymisation key is read"),
@@ -69,8 +70,7 @@ pub fn report_person_key(key: &str, file: Option<&Path>, format: LogFormat) {
 /// Reloads the settings at each signal.
 pub async fn reload_at_signals(mut signal: Signal, reload: impl Fn() + Clone + Send + 'static) {
     while signal.recv().await.is_some() {
-        // This blocks for a while, because a province's gateway has thousands of files with secrets.
-        // A panic is logged already.
+        // This blocks while a province's gateway reads thousands of secret files. Panics are already logged.
         tokio::task::spawn_blocking(reload.clone()).await.ok();
     }
 }

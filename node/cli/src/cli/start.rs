@@ -33,12 +33,12 @@ use std::time::{Duration, Instant};
 use tokio::io::AsyncReadExt;
 use tokio::signal::unix::{SignalKind, signal};
 
-/// The timeout for catching up with the cluster before systemd hears of the start. A node must also start while the
-/// others are down.
+/// The longest wait to catch up before notifying systemd, since a node must also start while the others are
+/// down.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(60);
-/// The interval at which systemd hears of a start's progress.
+/// The interval for reporting startup progress to systemd.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
-/// The time that each such report gains, if the unit has a timeout for the start.
+/// Each progress report extends systemd's start timeout by this much.
 const START_EXTENSION: Duration = Duration::from_secs(600);
 /// The interval at which the file of `--clock-ahead` is read.
 const CLOCK_OFFSET_POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -216,11 +216,11 @@ pub fn settings(config: &Config) -> Result<Settings, CliError> {
     })
 }
 
-/// Reads the node's certificates.
 fn keyring(config: &Config) -> Result<Keyring, CliError> {
     let folder = Path::new(config.text("certs"));
     Keyring::open_despite_bad_lists(folder).map_err(|cause| {
-        // The service is not started again after a wrong certificate, but must be when its disk is back.
+        // systemd does not restart the node after a certificate error, so a disk error must get a different
+        // exit code.
         let reads = std::fs::read_dir(folder).into_iter().flatten().map(|entry| std::fs::read(entry?.path()));
         if reads.filter_map(Result::err).any(|error| node::host::is_disk_error(&error)) {
             return CliError::new(Exit::InputOutput, cause.to_string());
@@ -290,7 +290,7 @@ async fn serve(
         node.console_address(),
         data_dir.display()
     );
-    // This has a thread of its own and ignores errors, so that the node never waits for the reader.
+    // Print from a separate thread and ignore errors, so that a blocked stdout cannot stall the node.
     std::thread::spawn(move || writeln!(std::io::stdout(), "{ready}"));
 
     let why = tokio::select! {
@@ -317,7 +317,7 @@ async fn report_progress(progress: &StartProgress) -> std::convert::Infallible {
     loop {
         let status = progress.describe();
         if status != reported || reported_at.elapsed() > START_EXTENSION / 10 {
-            // The node starts even if systemd does not listen.
+            // Keep starting even if systemd cannot be notified.
             sd_notify::notify(&[Status(&status), ExtendTimeoutUsec(START_EXTENSION.as_micros() as u32)]).ok();
             reported = status;
             reported_at = Instant::now();
@@ -326,10 +326,10 @@ async fn report_progress(progress: &StartProgress) -> std::convert::Infallible {
     }
 }
 
-/// Reports that the node has started, once it has caught up with its cluster. So `systemctl restart`
-/// can be run on one node after the other. Without systemd, nothing is sent.
+/// Tells systemd that the node is ready once it has caught up with its cluster, which makes rolling restarts
+/// with `systemctl restart` safe. Without systemd, nothing is sent.
 async fn report_start(node: &Node) -> std::convert::Infallible {
-    // The node runs on if systemd does not listen.
+    // Keep running even if systemd cannot be notified.
     sd_notify::notify(&[Status("catching up with the cluster")]).ok();
     tokio::time::timeout(CATCH_UP_TIMEOUT, node.caught_up()).await.ok();
     sd_notify::notify(&[Ready, Status("")]).ok();

@@ -102,7 +102,6 @@ fn check(report: &Report) -> Result<Exit, CliError> {
     Err(error)
 }
 
-/// Describes the written files.
 fn describe_statement(data: &StatementData, report: &Report, dir: &Path) -> String {
     let status = match &data.closed {
         Some(closed) => tr!("closed {at} +08:00", LocalTime::of(closed.at)),
@@ -187,7 +186,6 @@ fn statement_json(data: &StatementData, report: &Report, dir: &Path) -> Value {
     })
 }
 
-/// Describes a comparison.
 fn describe_diff(diff: &Diff) -> String {
     let page = match diff.page {
         PageKind::Summary => tr!("summary"),
@@ -266,7 +264,6 @@ fn differences_table(differences: &[Difference]) -> String {
     show::render(&table)
 }
 
-/// Describes the difference in a row.
 fn describe_difference(line: &Difference) -> String {
     match (line.ours, line.theirs) {
         (Some(_), None) => tr!("only ours"),
@@ -327,7 +324,6 @@ fn area_name(area: ledger::Area) -> &'static str {
     proto::provinces::area_name(&area.to_string()).unwrap_or_default()
 }
 
-/// The English name of a use.
 fn use_name(usage: ledger::state::Use) -> &'static str {
     words::usage(usage).split_once(' ').map_or("", |(_, english)| english)
 }

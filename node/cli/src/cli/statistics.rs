@@ -17,11 +17,10 @@ use serde_json::json;
 use spreadsheet::yuan;
 use statement::words;
 
-/// Numbers from this one on are written in 亿.
+/// One 亿. Numbers of at least this size are written in that unit.
 const YI: i128 = 100_000_000;
-/// Numbers from this one on are written in 万.
+/// One 万. Numbers of at least this size are written in that unit.
 const WAN: i128 = 10_000;
-/// The number of fen in a yuan.
 const YUAN: i128 = 100;
 
 #[derive(Debug, clap::Args)]
@@ -93,7 +92,6 @@ fn report_from_proto(until: Month, statistics: &v1::Statistics) -> Option<Report
     })
 }
 
-/// Formats the report.
 fn render(report: &Report, scale: u32) -> String {
     let Month { year, month } = report.until;
     let mut lines = vec![match month {

@@ -29,7 +29,7 @@ pub async fn run(args: StatusArgs) -> Result<Exit, CliError> {
         }
         Err(error) => status_of_starting(&args.nodes).await.ok_or(error)?,
     };
-    // One node alone says nothing about the quorum.
+    // One node's status cannot show the quorum.
     let shown = v1::StatusResponse { margin: status.margin.filter(|_| !args.local), ..status.clone() };
     args.output.print(&status, || show::line(render(&shown)));
     Ok(exit(&shown))

@@ -124,7 +124,6 @@ pub async fn run(args: SubmitArgs) -> Result<Exit, CliError> {
     Ok(counts.exit())
 }
 
-/// The input of the command.
 struct Input {
     reader: Box<dyn Read + Send>,
     /// True for a regular file, beside which request ids can be stored.
@@ -146,12 +145,12 @@ impl Input {
     }
 }
 
-/// Submits transactions that were read from a file of another kind, such as a workbook. `FILE.ids`
-/// keeps their request ids, so the same file can be sent again. Each transaction comes with a discriminator, which
-/// tells it from an equal one that an earlier file of this name had.
+/// Submits transactions that were read from another kind of file, such as a workbook. `FILE.ids` keeps their
+/// request ids, so the same file can be sent again. Each transaction comes with a discriminator, which
+/// distinguishes it from an identical transaction in an earlier file of the same name.
 ///
 /// # Errors
-/// No node answers, or the ids cannot be kept. Nothing more was sent then.
+/// No node answers, or the ids cannot be stored. Nothing more is sent after that.
 pub async fn send(
     nodes: &Nodes,
     file: &Path,
@@ -179,7 +178,6 @@ pub async fn send(
     Ok(results)
 }
 
-/// The state of a running submission.
 struct FileSubmission<'a> {
     client: Client,
     node: Connection,
@@ -192,7 +190,7 @@ struct FileSubmission<'a> {
     counts: OutcomeCounts,
 }
 
-/// The request id of a line, and what has come of it.
+/// The request id and the outcome of a line.
 struct LineOutcome {
     request_id: RequestId,
     result: Result<Outcome, Error>,
@@ -299,7 +297,7 @@ impl FileSubmission<'_> {
         Ok(retries)
     }
 
-    /// Sends a batch in its order. Each run of lines whose callers have the same certificate is one message.
+    /// Sends a batch in order. Consecutive lines whose callers use the same certificate go into one message.
     async fn submit_batch(
         &self,
         lines: &[PendingLine<'_>],
@@ -326,7 +324,7 @@ impl FileSubmission<'_> {
         Ok(self.ids.as_mut().expect("the request ids were opened above"))
     }
 
-    /// Forecasts each line by itself.
+    /// Dry-runs each line separately.
     async fn forecast(&mut self, lines: &[InputLine]) -> Result<(), CliError> {
         for line in lines {
             let output = match &line.request {
@@ -347,7 +345,6 @@ impl FileSubmission<'_> {
     }
 }
 
-/// Prints a result.
 fn print(out: &mut impl Write, number: usize, output: Map<String, Value>) -> Result<(), CliError> {
     writeln!(out, "{}", Value::Object(output)).map_err(|error| print_error(number, &error))
 }

@@ -1,4 +1,4 @@
-//! What `reenter` and `reconcile` read alike in the row of a till.
+//! Parses the columns of a hospital's till export that both `reenter` and `reconcile` read.
 
 use spreadsheet::{TableReader, yuan};
 
@@ -11,13 +11,13 @@ pub fn fen(row: &TableReader, name: &str) -> Result<i128, String> {
     fen.ok_or_else(|| row.invalid_cell_error(name, &tr!("an amount in yuan, such as 1234.50")))
 }
 
-/// The ledger's part of the aid, in fen, with the sign of `acct_mulaid_pay`. Without [`FAMILY_AID`], it is all.
+/// The ledger's share of `acct_mulaid_pay`, in signed fen. Without [`FAMILY_AID`], the whole amount.
 pub fn aid_of_ledger(row: &TableReader) -> Result<i128, String> {
     let aid = fen(row, "acct_mulaid_pay")?;
     if !row.has(FAMILY_AID) || aid == 0 {
         return Ok(aid);
     }
-    // A join leaves the cell empty if it has not found the platform's row.
+    // An empty cell is an error, not zero: the export's SQL join may have missed the platform's row.
     let rest = aid.abs() - fen(row, FAMILY_AID)?.abs();
     if rest < 0 || row.text(FAMILY_AID).is_empty() {
         return Err(row.invalid_cell_error(FAMILY_AID, &tr!("an amount from 0.00 up to acct_mulaid_pay")));
@@ -25,7 +25,7 @@ pub fn aid_of_ledger(row: &TableReader) -> Result<i128, String> {
     Ok(aid.signum() * rest)
 }
 
-/// True if the row has the flag of a refund. Platforms give it to the cancelled settlement, too.
+/// True if the row is flagged as a refund. Platforms also set this flag on the cancelled settlement.
 pub fn has_refund_flag(row: &TableReader) -> Result<bool, String> {
     row.flag("refd_setl_flag")
 }

@@ -56,7 +56,8 @@ pub async fn run(command: UpgradeCommand) -> Result<Exit, CliError> {
     Ok(Exit::Done)
 }
 
-/// Activates the newest rules, with the facts that they demand of a ledger. A second run completes an interrupted one.
+/// Activates the newest rule level, and records the data that it requires. A second run completes an
+/// interrupted one.
 async fn finalize(nodes: &Nodes, without: &[u64], key: Option<&Path>) -> Result<(), CliError> {
     let status = fetch_status(nodes).await?;
     let newest = common_rule_level(&status, without)?;
@@ -98,8 +99,8 @@ async fn finalize(nodes: &Nodes, without: &[u64], key: Option<&Path>) -> Result<
     Ok(())
 }
 
-/// A province whose money the ledger keeps has chosen that. These transactions say so, in the batch of the activation, so that no
-/// credit is refused in between.
+/// Chooses ledger-held accounts for each undecided province with money in the ledger. Sent in the
+/// activation's batch, so no credit is refused in between.
 async fn choices_of_the_ledger(nation: &Client, in_force: u32) -> Result<Vec<Prepared>, CliError> {
     let mut choices = Vec::new();
     for v1::Province { province, keeping_versions: versions, .. } in registered_provinces(nation).await? {
@@ -115,7 +116,7 @@ async fn choices_of_the_ledger(nation: &Client, in_force: u32) -> Result<Vec<Pre
         }
     }
     if in_force < level::EXTERNAL_ACCOUNTS.into() {
-        // The nodes take no choice below this level.
+        // Below this rule level, the nodes refuse `set_account_keeping`.
         demand_done(nation.activate_rules(level::EXTERNAL_ACCOUNTS).send().await?)?;
     }
     Ok(choices)

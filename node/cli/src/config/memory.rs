@@ -8,7 +8,8 @@ pub fn allowed() -> Option<u64> {
     limit(Path::new("/"))
 }
 
-/// The default of `state.memory`. The other half is for the page cache, and for the rest of the machine.
+/// The default of `state.memory`: half of the allowed memory. The rest is left for the page cache and other
+/// processes.
 pub fn default_setting(allowed: u64) -> String {
     format!("{}MiB", (allowed / 2) >> 20)
 }

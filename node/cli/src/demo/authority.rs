@@ -1,4 +1,4 @@
-//! A certificate authority for holders on this machine, for whom it makes the keys, too.
+//! A certificate authority for programs and users on this machine. It also generates their keys.
 
 use super::local;
 use crate::cli_error::{CliError, from_fault, from_issue};

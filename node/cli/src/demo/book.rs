@@ -1,6 +1,8 @@
-//! Jiangsu's own book of personal accounts, with the four calls of `docs/bridge-calls.md`. A province builds this part itself.
+//! A mock of Jiangsu's book of personal accounts, with the four calls of `docs/bridge-calls.md`. A real
+//! province builds its own.
 //!
-//! It lives in memory. Everybody who is asked for has an account, so that visitors can enrol donors of their own.
+//! It is kept in memory, and opens an account for any person on first use, so that visitors can enrol donors
+//! of their own.
 
 use axum::Router;
 use axum::extract::{Path, State};
@@ -18,7 +20,6 @@ use std::time::SystemTime;
 
 /// The first balance of every account, in fen.
 pub const OPENING_BALANCE: i64 = 5_000 * 100;
-/// The number of entries that are kept for the story's page.
 const KEPT_ENTRIES: usize = 6;
 
 /// The body of a call.

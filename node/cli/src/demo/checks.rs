@@ -23,7 +23,7 @@ pub async fn verify(
     parties: &Parties,
     narrator: &mut Narrator,
 ) -> Result<(), CliError> {
-    // The bridge goes on sending until it has caught up, and the replicas are compared at rest.
+    // Wait for the bridge first, because the replicas must be idle to be compared.
     let compared = parties.jiangsu.compare().await;
     let overview = bench::wait_for_convergence(&bench::nodes_of(cluster)).await?;
     let last_index = history.last_index();
@@ -99,7 +99,6 @@ fn verify_offline(receipt: &str, witnesses: &str) -> Result<Proved, ProofRefused
     receipt.parse::<Proof>()?.verify(&witnesses.parse::<WitnessPolicy>()?)
 }
 
-/// The first violation, for people.
 fn first_violation(violations: &checker::Violations) -> &str {
     violations.first().map_or("", String::as_str)
 }

@@ -1,5 +1,5 @@
-//! Last month is cleared between Jiangsu and Henan, at the desks and with four eyes. Jiangsu's payment is left to the
-//! visitor of the page.
+//! Clears last month between Jiangsu and Henan, at the desks and with two-person approval. Jiangsu's payment
+//! is left to the visitor of the page.
 
 use super::local::text;
 use super::narrator::Narrator;
@@ -59,7 +59,7 @@ async fn pay(parties: &Parties, owed: &ClearingLine, narrator: &mut Narrator) ->
     Ok(())
 }
 
-/// The clearing line from one area to another. It waits for the last step of the month's close.
+/// Waits until the month is fully closed, and returns the clearing line from one area to another.
 pub async fn line(
     parties: &Parties,
     month: &str,
@@ -79,7 +79,7 @@ pub async fn line(
     })
 }
 
-/// A transaction about a clearing line, as a desk takes it.
+/// A transaction for a clearing line, as the JSON that a desk accepts.
 pub fn about(line: &ClearingLine, transaction_type: &str, amount: &str) -> Value {
     json!({transaction_type: {"month": line.month, "payer": line.payer, "payee": line.payee, "amount": amount}})
 }

@@ -1,4 +1,4 @@
-//! While the demo stays up, a visitor may have the leader killed.
+//! The failover drill: while the demo stays up, a visitor can ask it to kill the leader.
 
 use super::narrator::Narrator;
 use client::v1::HandOverRequest;
@@ -8,9 +8,7 @@ use std::time::Duration;
 use testbed::cluster::Cluster;
 use tokio::sync::{mpsc, oneshot};
 
-/// The time for which a drill keeps the leader down.
 const DRILL_DOWNTIME: Duration = Duration::from_secs(15);
-/// The interval at which the demo looks for a drill.
 const DRILL_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// A request to kill the leader. The reply is the id of the killed node.
@@ -20,7 +18,7 @@ pub type KillRequest = oneshot::Sender<u64>;
 /// node's console is the one that is open.
 pub async fn move_leadership_away(cluster: &Cluster) {
     if cluster.leader().await == Some(0) {
-        // If this fails, the console is away for as long as the drill takes.
+        // If this fails, the console is unavailable during the drill.
         cluster.stub(0).hand_over(HandOverRequest::default()).await.ok();
     }
 }

@@ -33,14 +33,14 @@ impl Family {
         Ok(Family { phone: parties.app.acting_as(Caller::person(&daughter)), daughter, father, card })
     }
 
-    /// She binds him. Returns their relation.
+    /// Creates their relation, and returns its id.
     pub async fn bind(&self) -> Result<String, CliError> {
         let proposed =
             done(self.phone.propose_relation(&self.daughter, &self.father, Kinship::Parent)).await?;
         Ok(proposed.relation().unwrap_or_default().to_owned())
     }
 
-    /// She applies for quota, and waits for Jiangsu's answer.
+    /// Applies for quota as the daughter, and waits for Jiangsu's answer.
     pub async fn apply(&self, relation: &str, amount: Yuan) -> Result<Application, CliError> {
         let applied = done(self.phone.set_quota(relation, amount)).await?;
         answer_to(&self.phone, applied.application().unwrap_or_default()).await

@@ -16,14 +16,14 @@ use spreadsheet::yuan;
 use std::sync::atomic::{AtomicU32, Ordering};
 use testbed::cluster::{CONVERGE_TIMEOUT, Cluster};
 
-/// The national key for persons. It is the one of the gateway's sandbox.
+/// The pseudonymisation key. The gateway's sandbox uses the same one.
 pub const PERSON_KEY: &str = "sandbox";
 /// The last part of a message's id has four digits.
 const MESSAGE_NUMBERS: u32 = 10_000;
 
 /// The program at the hospital's counter.
 pub struct Hospital {
-    /// Its code, and the secret of its signatures.
+    /// The hospital's code, and the secret with which it signs requests.
     key: Key,
     gateway_url: String,
     http: HttpClient,
@@ -71,13 +71,13 @@ impl Hospital {
         format!("{}{time}{number:04}", self.key.id)
     }
 
-    /// Settles the fee of the patient with this card. Returns none if that was not done.
+    /// Settles the fee of the patient with this card. None if refused or reversed.
     pub async fn settle(&self, msgid: &str, card: &str, fee: Yuan) -> Result<Option<TillAnswer>, CliError> {
         let data = json!({"psn_no": card, "medfee_sumamt": fee.to_string()});
         self.transact(SETTLE, msgid, data).await
     }
 
-    /// Cancels a settlement. Returns none if that was not done.
+    /// Cancels a settlement. None if refused or reversed.
     pub async fn cancel(&self, card: &str, setl_id: &str) -> Result<Option<TillAnswer>, CliError> {
         self.transact(CANCEL, &self.new_msgid(), json!({"psn_no": card, "setl_id": setl_id})).await
     }

@@ -10,7 +10,7 @@ use std::path::Path;
 use testbed::cluster::Cluster;
 use tokio::net::TcpListener;
 
-/// Prints the settings for other programs, a line that pays for a family, and the address of the page.
+/// Prints the environment variables for other programs, a sample payment command, and the page's address.
 pub fn print(cluster: &Cluster, family: &Family, page: &str, links: &[String], narrator: &Narrator) {
     let certs = cluster.keyring().expect("the demo has certificates").folder();
     narrator.heading(&tr!("The demo stays up until Ctrl-C. Other commands and programs reach it with:"));
@@ -26,7 +26,8 @@ pub fn print(cluster: &Cluster, family: &Family, page: &str, links: &[String], n
     narrator.heading(&tr!(
         "Pay as the hospital, in another terminal. The page shows it in Jiangsu's book and in this month's clearing:"
     ));
-    // Drills spare the first node. Each run of the line has a new bill number, and so pays again.
+    // The command uses the first node, which drills never kill. Each run has a new bill number, and so pays
+    // again.
     narrator.line(format!(
         "{} send revise-bill --addr {} --certs {} --bill B$(date +%s%N) --revision 1 --beneficiary {} --amount 20",
         program(),
@@ -37,7 +38,7 @@ pub fn print(cluster: &Cluster, family: &Family, page: &str, links: &[String], n
     narrator.boxed(&tr!("Open {page}/ in a browser", page));
 }
 
-/// Opens a sandbox for programs of hospitals, and prints a line that pays.
+/// Starts a sandbox gateway for hospital software, and prints a sample payment command.
 pub async fn open_sandbox(cluster: &Cluster, narrator: &Narrator) -> Result<(), CliError> {
     let settings = gateway::Settings::default();
     // Another gateway may have the usual port.
@@ -62,7 +63,6 @@ pub fn program() -> String {
     }
 }
 
-/// A path as one word for a shell.
 fn shell_word(path: &Path) -> String {
     shlex::try_quote(&path.to_string_lossy()).expect("a path has no null byte").into_owned()
 }

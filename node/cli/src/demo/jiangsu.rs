@@ -1,4 +1,4 @@
-//! Jiangsu keeps its accounts outside the ledger: its book, and the bridge in front of it.
+//! Jiangsu, whose accounts are externally held: its book, and the bridge in front of it.
 
 use super::book::Book;
 use super::local::{self, quoted};
@@ -34,7 +34,7 @@ impl Jiangsu {
         );
         let file = local::write(&cluster.settings.folder.join("bridge"), "bridge.toml", &text)?;
         let settings = Settings::read(&file)?;
-        // The ledger has kept the balances of last month's donors, and the book lacks them.
+        // Last month's donors have balances in the ledger that the book does not have yet.
         let take_over = async || changeover::take_over(&connect(&settings)?, Balances::Adjust).await;
         repeat(take_over).await.map_err(|error| error.for_user())?;
 
@@ -50,7 +50,8 @@ impl Jiangsu {
         Ok(Jiangsu { book, settings })
     }
 
-    /// Does what `gongji-bridge compare` does, until the bridge has caught up. Returns the summary of books that agree.
+    /// Repeats `gongji-bridge compare` until the bridge has caught up. Returns the summary once the book and
+    /// the ledger agree.
     pub async fn compare(&self) -> Result<String, BridgeError> {
         repeat(async || compare(&connect(&self.settings)?, drop).await).await
     }

@@ -16,7 +16,7 @@ use testbed::history::{Expect, History};
 use tokio::task::JoinSet;
 use workload::{Family, Traffic, TrafficProfile, credit, set_quota};
 
-/// Callers at once.
+/// The number of concurrent callers.
 const CALLERS: u64 = 128;
 /// The timeout of a call, after which its outcome is unknown. It is short, so that the kill of the
 /// leader causes some unknown outcomes.
@@ -27,11 +27,9 @@ const WHILE_DOWN: Duration = Duration::from_millis(1_500);
 const AFTER_RESTART: Duration = Duration::from_millis(1_500);
 /// The usual time of an election, for the length of the progress bar.
 const TYPICAL_ELECTION: Duration = Duration::from_millis(1_500);
-/// The interval at which the progress bar moves.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
-/// The time between two payments while the demo stays up.
 const PAYMENT_INTERVAL: Duration = Duration::from_millis(30);
-/// After so many payments, a donor's account and quota get the money for as many.
+/// The payments per top-up of a donor's account and quota.
 const PAYMENTS_PER_CREDIT: u64 = 10;
 /// The rules that may refuse a transaction of the load, because the money is spent, or Jiangsu's bridge is behind.
 const ALLOWED_REFUSALS: &[Reason] = &[Reason::NotCovered, Reason::BalanceExceeded, Reason::ApplicationsFull];
@@ -83,15 +81,16 @@ pub async fn run(
         result.map_err(|error| CliError::new(Exit::Bug, tr!("a caller ended early: {error}", error)))?;
     }
     progress.finish_and_clear();
-    // On a busy machine, one batch of them all may outlast each attempt, and its copies would only add to the nodes' work.
+    // Retry in chunks. On a busy machine, a single batch may time out on every attempt, and each retry would
+    // add to the nodes' load.
     for unknown in history.unknown().chunks(CALLERS as usize) {
         history.resolve(&client, unknown).await.map_err(from_testbed)?;
     }
     Ok(killed)
 }
 
-/// Lets people pay, one after another, for as long as the demo stays up. The donors of Jiangsu rest, so that visitors
-/// find their own payments in its book and in its clearing.
+/// Sends payments, one after another, for as long as the demo stays up. Jiangsu's donors are left out, so
+/// that visitors find their own payments in its book and clearing.
 pub async fn keep_paying(client: Client, families: &[Family], profile: &TrafficProfile, seed: u64) {
     let families: Arc<[Family]> =
         families.iter().filter(|family| family.donor_area != SUZHOU).cloned().collect();
@@ -122,7 +121,6 @@ async fn leader(cluster: &Cluster) -> Result<usize, testbed::Error> {
     cluster.leader().await.ok_or(testbed::Error::Timeout { what: "a leader", limit: CONVERGE_TIMEOUT })
 }
 
-/// Runs one caller, which sends one request after another until it is stopped.
 async fn run_caller(submitter: Submitter, mut traffic: Traffic, history: History, stop: Arc<AtomicBool>) {
     while !stop.load(Ordering::Relaxed) {
         let transaction = workload::transaction(traffic.next_request(time_of_day()));

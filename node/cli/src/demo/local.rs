@@ -13,7 +13,6 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use tokio::net::TcpListener;
 
-/// The limit of an answer in JSON.
 const MAX_ANSWER_BYTES: usize = 1 << 20;
 
 /// Writes a file, and makes its folder if that is missing. Returns its path.
@@ -24,7 +23,7 @@ pub fn write(folder: &Path, name: &str, text: &str) -> Result<PathBuf, CliError>
     Ok(path)
 }
 
-/// A path as a value of TOML, whose strings have the escapes of JSON.
+/// Quotes a path for a TOML file. It uses a JSON string, because TOML has the same escapes.
 pub fn quoted(path: &Path) -> Value {
     path.to_string_lossy().into()
 }
@@ -68,7 +67,7 @@ impl HttpClient {
     }
 }
 
-/// A text in JSON. Anything else counts as an empty one.
+/// The content of a JSON string. Any other value gives an empty string.
 pub fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }

@@ -1,10 +1,11 @@
-//! `gongji demo`: the country in small, on this machine.
+//! `gongji demo`: a small model of the national system, on this machine.
 //!
-//! Each node is a process. The bridge, the gateway and the desks run inside this one, each with its own certificate
-//! and port. Only what a province has or builds itself is made up: the `book`, the `platform` and the `hospital`.
+//! Each node is a process. The bridge, the gateway and the desks run inside this process, each with its own
+//! certificate and port. Only a province's own systems are mocked: the `book`, the `platform` and the
+//! `hospital`.
 //!
-//! The demo tells a family's `story`, kills the leader under `load`, runs its `checks`, and does a month's `clearing`.
-//! Then it stays up for visitors of its `page`.
+//! The demo tells a family's `story`, kills the leader under `load`, runs its `checks`, and does a month's
+//! `clearing`. Then it stays up for visitors of its `page`.
 
 pub mod authority;
 mod book;
@@ -45,7 +46,6 @@ use workload::TrafficProfile;
 
 /// The provinces that take part, in this order. The two of the story come first.
 const FIRST_PROVINCES: [u64; 10] = [32, 41, 11, 44, 65, 51, 61, 33, 31, 37];
-/// The most nodes that vote, unless the user says otherwise.
 const DEFAULT_MAX_VOTERS: usize = 7;
 /// Small caches, because all nodes share one machine.
 const SMALL_CACHE_FLAGS: [&str; 12] = [
@@ -62,7 +62,6 @@ const SMALL_CACHE_FLAGS: [&str; 12] = [
     "--state-store-cache",
     "4MiB",
 ];
-/// The largest payment of the load, in fen.
 const MAX_PAYMENT_FEN: u64 = 120 * 100;
 
 /// The arguments of the command.
@@ -94,7 +93,7 @@ pub async fn run(args: DemoArgs) -> Result<Exit> {
     bench::unless_interrupted(run_demo(args)).await
 }
 
-/// The provinces of the demo, those that vote in front.
+/// The provinces of the demo, voters first.
 fn choose_provinces(count: usize) -> Vec<Province> {
     let first = FIRST_PROVINCES.iter().filter_map(|code| proto::provinces::province(*code));
     let others = PROVINCES.iter().copied().filter(|province| !FIRST_PROVINCES.contains(&province.code));
@@ -175,7 +174,7 @@ async fn run_demo(args: DemoArgs) -> Result<Exit> {
         tokio::join!(payments, drill::run(&mut cluster, &drill_file, kill_requests, &narrator));
     }
 
-    // Data that is kept gets a last checkpoint. The rest is killed.
+    // Stop gracefully if the data is kept, to get a last checkpoint.
     if args.dir.is_some() {
         for node_index in cluster.running() {
             cluster.terminate(node_index).await;

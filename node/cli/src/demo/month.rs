@@ -29,7 +29,7 @@ const QUOTA_FEN: u64 = 400 * 100;
 const MAX_BILL_FEN: u64 = 120 * 100;
 const DAY: Duration = Duration::from_secs(86_400);
 
-/// The month before this one, and the clocks of the nodes while they show it.
+/// The previous month, which the demo simulates by setting the nodes' clocks back.
 pub struct LastMonth {
     /// The month, such as "2026-11".
     pub name: String,
@@ -40,7 +40,7 @@ pub struct LastMonth {
 }
 
 impl LastMonth {
-    /// Sets the clocks back for nodes that start with these flags.
+    /// Adds the flags that start nodes with their clocks set back to last month.
     pub fn begin(folder: &Path, flags: &mut Vec<String>, history: &History) -> Result<LastMonth, CliError> {
         let lag = clock_lag(time_of_day());
         let clock_file = folder.join("clock");
@@ -59,7 +59,8 @@ impl LastMonth {
         seed: u64,
     ) -> Result<Arc<[Family]>, CliError> {
         let families = self.populate(cluster, provinces, seed).await.map_err(from_testbed)?;
-        // Running nodes would see their clocks jump one after the other, and take the first ones for skewed.
+        // Stop all nodes first. Running nodes would see their clocks jump one by one, and treat the first
+        // ones as skewed.
         cluster.kill_all();
         std::fs::remove_file(&self.clock_file)
             .map_err(|error| Fault::io("remove file", &self.clock_file, error))
@@ -100,7 +101,8 @@ impl LastMonth {
         Ok(families)
     }
 
-    /// From a day later on, which is before today, the rules of October 2026 apply, and Jiangsu keeps its accounts outside.
+    /// The requests that, one day later (still before today), put the rules of October 2026 in force and make
+    /// Jiangsu's accounts externally held.
     fn announcements(&self) -> [Request; 2] {
         let effective = Some((self.history.now() + DAY).into());
         let policy = Some(node::wire::policy_to_proto(&Policy::OCTOBER_2026));

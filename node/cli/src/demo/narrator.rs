@@ -5,7 +5,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 use std::time::Duration;
 use textwrap::core::display_width;
 
-/// Tells the demo on stdout, and counts the checks that pass and fail.
+/// Prints the demo's output, and counts the checks that pass and fail.
 #[derive(Debug, Default)]
 pub struct Narrator {
     passed: usize,

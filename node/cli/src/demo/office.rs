@@ -51,7 +51,8 @@ pub const HENAN_STAFF: Staff = Staff {
     approver: Member { login: "guo.wei", name: "郭伟" },
 };
 
-/// The maker may approve, too, so that only the rule of four eyes keeps her from approving her own items.
+/// The maker has the approver role too, so that only two-person approval stops her from approving her own
+/// items.
 const MAKER_ROLES: &str = "['counter', 'finance', 'approver']";
 const APPROVER_ROLES: &str = "'approver'";
 
@@ -164,7 +165,7 @@ impl Clerk {
         Ok(inbox["items"].as_array().cloned().unwrap_or_default())
     }
 
-    /// Repeats a request while the ledger behind the desk is away, as a clerk would click again.
+    /// Sends a request to the desk, and retries while the ledger is unavailable.
     async fn ask(&self, method: Method, path: &str, body: String) -> Result<Value, CliError> {
         let attempt = async || {
             let request =
@@ -176,7 +177,8 @@ impl Clerk {
         testbed::poll(CONVERGE_TIMEOUT, attempt).await.ok_or_else(no_answer)
     }
 
-    /// Opens a port at which a browser without a certificate works at the desk as this person. Returns its URL.
+    /// Starts a proxy through which a browser without a certificate uses the desk as this clerk. Returns its
+    /// URL.
     pub async fn lend_to_browser(&self) -> Result<String, CliError> {
         local::serve(Router::new().fallback(forward).with_state(self.clone())).await
     }

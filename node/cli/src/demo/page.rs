@@ -1,5 +1,5 @@
-//! The page on which a visitor lives the family's story: her phone, the counter of a hospital, and Jiangsu's desk. Each
-//! button acts as that party does. Only `gongji demo` serves it.
+//! The web page on which a visitor plays through the family's story, with the daughter's phone, a hospital's
+//! counter and Jiangsu's desk. Each button sends what that party would send. Only `gongji demo` serves it.
 
 use super::drill::KillRequest;
 use super::family::{Family, answer_to};
@@ -26,7 +26,7 @@ use std::time::{Duration, Instant};
 use testbed::cluster::Cluster;
 use tokio::sync::{mpsc, oneshot};
 
-/// The most time for a transaction. An election is over long before.
+/// The timeout of a transaction. It is much longer than an election.
 const SUBMIT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Files of the page, and those that it shares with the console.
@@ -49,7 +49,8 @@ pub struct StoryPage {
     replicas: Replicas,
     /// The month that is being cleared.
     last_month: String,
-    /// What is the same for every visitor: the addresses of the console and of the desk, and the terminal's family.
+    /// Data for all visitors: the addresses of the console and the desk, and the donor of the terminal's
+    /// sample payment.
     site: Value,
     kill_requests: mpsc::Sender<KillRequest>,
 }
@@ -58,7 +59,6 @@ type Page = State<Arc<StoryPage>>;
 /// An answer in JSON.
 type Reply = Result<String, Failure>;
 
-/// The reason why the demo has no answer.
 struct Failure(CliError);
 
 impl From<CliError> for Failure {
@@ -80,7 +80,7 @@ impl IntoResponse for Failure {
 }
 
 impl StoryPage {
-    /// `own_family` is the one for which the terminal has a line that pays.
+    /// `own_family` is the family of the sample payment command in the terminal.
     pub async fn new(
         cluster: &Cluster,
         parties: Parties,
@@ -141,7 +141,7 @@ async fn refuse_other_sites(request: Request, next: Next) -> Response {
     next.run(request).await
 }
 
-/// The fields of a request. One that cannot be read has none.
+/// Parses a JSON body. An invalid one gives null.
 fn fields(body: &str) -> Value {
     serde_json::from_str(body).unwrap_or_default()
 }
@@ -195,22 +195,21 @@ async fn settle(State(page): Page, body: String) -> Reply {
     Ok(json!({"bill": bill.map(describe), "waited_ms": started.elapsed().as_millis() as u64}).to_string())
 }
 
-/// The hospital cancels a settlement.
 async fn cancel(State(page): Page, body: String) -> Reply {
     let fields = fields(&body);
     let bill = page.parties.hospital.cancel(text(&fields["card"]), text(&fields["setl_id"])).await?;
     Ok(json!({"done": bill.is_some()}).to_string())
 }
 
-/// Kills the leader. There is no answer while an earlier one is still down.
+/// Kills the leader, and returns its name, or null during an earlier drill.
 async fn stop(State(page): Page) -> String {
     let (reply_sender, killed) = oneshot::channel();
-    // A request that finds no room is dropped, and so is its sender.
+    // A full queue drops the request, which ends the wait below.
     _ = page.kill_requests.try_send(reply_sender);
     json!({"leader": killed.await.ok().map(replicas::name)}).to_string()
 }
 
-/// Jiangsu's first clerk enters a payment of last month's line to Zhengzhou. The answer is the desk's.
+/// Jiangsu's maker submits a payment of last month's debt to Zhengzhou. Returns the desk's answer.
 async fn submit(State(page): Page, body: String) -> Reply {
     let line = clearing::line(&page.parties, &page.last_month, SUZHOU, ZHENGZHOU).await?;
     let payment = clearing::about(&line, "pay_clearing", text(&fields(&body)["amount"]));
@@ -241,7 +240,7 @@ async fn movements(State(page): Page) -> Reply {
     Ok(records::movements(&page.parties).await?.to_string())
 }
 
-/// The voters, each with the father's quota in its own replica.
+/// Lists the voters, each with the father's quota as its own replica shows it.
 async fn nodes(State(page): Page, Path(father): Path<String>) -> String {
     page.replicas.describe(&father).await.to_string()
 }

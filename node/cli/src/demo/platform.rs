@@ -1,5 +1,5 @@
-//! Henan's medical-insurance platform, as far as the story needs it. Its fund pays half of each fee, and the rest is cash.
-//! It does not know the ledger, and has no personal accounts.
+//! A minimal mock of Henan's medical-insurance platform. The insurance fund pays half of each fee, and the
+//! rest is cash. It does not know the ledger, and has no personal accounts.
 
 use super::local::text;
 use super::roles::ZHENGZHOU;
@@ -76,7 +76,7 @@ fn decide(settlements: &mut Settlements, message: &Value) -> Result<Value, &'sta
     }
 }
 
-/// The id of the settlement or the cancellation that a message makes: the time and the number of the message.
+/// Derives the id of a settlement or cancellation from the time and sequence number in its message id.
 fn setl_id(msgid: &str) -> String {
     format!("S{}", msgid.get(msgid.len().saturating_sub(18)..).unwrap_or_default())
 }

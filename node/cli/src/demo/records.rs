@@ -14,7 +14,6 @@ use serde_json::{Value, json};
 use std::time::SystemTime;
 use workload::month_of;
 
-/// The number of movements that the page shows.
 const SHOWN_MOVEMENTS: usize = 5;
 const LARGEST_PAGE: u32 = 1_000;
 
@@ -52,7 +51,7 @@ pub async fn family(parties: &Parties, beneficiary: &str) -> Result<Value, CliEr
     }))
 }
 
-/// The line from Suzhou to Zhengzhou of a closed month, and the payment of it that waits for an approver.
+/// The clearing line from Suzhou to Zhengzhou for a closed month, and any payment on it that awaits approval.
 pub async fn desk(parties: &Parties, month: &str) -> Result<Value, CliError> {
     let payment_of = |item: &Value| {
         let mut payments = item["steps"].as_array()?.iter().map(|step| &step["transaction"]["pay_clearing"]);
@@ -70,7 +69,8 @@ pub async fn open_month(parties: &Parties) -> Result<Value, CliError> {
     Ok(json!({"owed": format_signed(parties.owed_to_zhengzhou(&month).await?), "month": month}))
 }
 
-/// The latest movements of that amount, the newest first. The ledger reads the whole month for them.
+/// This month's latest movements from Suzhou to Zhengzhou, newest first. It reads the whole month to find
+/// them.
 pub async fn movements(parties: &Parties) -> Result<Value, CliError> {
     let describe = |movement: &Movement| {
         let at = movement.at.and_then(|at| SystemTime::try_from(at).ok());

@@ -11,10 +11,10 @@ use std::time::Duration;
 use testbed::cluster::Cluster;
 use tonic::transport::Channel;
 
-/// The most time for an answer. A node that was killed refuses the connection at once.
+/// The timeout of a query. A killed node refuses the connection at once.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// A voter, with clients of it alone.
+/// A voter, with clients that connect only to that node.
 struct Voter {
     id: u64,
     cluster: ClusterClient<Channel>,

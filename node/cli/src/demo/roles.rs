@@ -1,4 +1,5 @@
-//! The certificates of the demo's parties. Each party has a folder with its own name, and no other.
+//! The certificates of the demo's parties. Each party has its own folder, with a certificate for its name
+//! alone.
 
 use super::authority::LocalAuthority;
 use crate::cli_error::{CliError, from_testbed};
@@ -49,7 +50,7 @@ const ALL: [Role; 10] = [
 pub fn create_cluster(settings: Settings) -> Result<Cluster, CliError> {
     let certs = settings.folder.join("certs");
     let authority = LocalAuthority::open(&settings.folder)?;
-    // This one may do everything: it is for the load, and for visitors' own programs.
+    // The default certificate has all rights. The load and visitors' own programs use it.
     let operator = Name::Operator { province: None, person: None };
     let provinces = ledger::Province::ALL.into_iter().map(Name::Province);
     let everybody: Vec<Name> =

@@ -61,7 +61,7 @@ pub async fn tell(parties: &Parties, narrator: &mut Narrator) -> Result<String, 
     Ok(payment)
 }
 
-/// A family whose father has a whole quota, for the visitor's own payments.
+/// Enrols a family with a funded, unused quota, for the visitor's own payments.
 pub async fn family_with_quota(parties: &Parties) -> Result<Family, CliError> {
     let family = Family::enrol(parties).await?;
     family.apply(&family.bind().await?, yuan(QUOTA)).await?;
@@ -108,7 +108,8 @@ impl Story<'_> {
 
     async fn cancel(&mut self) -> Result<(), CliError> {
         let (_, bill) = self.settle(CANCELLED_SHARE).await?;
-        // A book that has booked neither the payment nor its refund has the same figures as one that has booked both.
+        // Wait until the book has the payment. After the refund, its figures would not show whether it has
+        // booked both or neither.
         let spent = SHARE + CANCELLED_SHARE;
         let paid = Money::expected(spent, QUOTA - spent, QUOTA - spent);
         let was_booked = self.await_money(paid).await? == paid;
@@ -133,8 +134,8 @@ impl Story<'_> {
         self.check(&what, true, Money::expected(SHARE, CANCELLED_SHARE, 0)).await
     }
 
-    /// Settles a fee with aid, and returns the id of the message and the bill. On a busy machine, the gateway may give up
-    /// on the ledger and leave the share in cash. The father then comes again.
+    /// Settles a fee with aid, and returns the message id and the bill. On a busy machine, the gateway may
+    /// time out and settle the share in cash. In that case, this tries again with a new bill.
     async fn settle(&self, share: u64) -> Result<(String, TillAnswer), CliError> {
         let hospital = &self.parties.hospital;
         let attempt = async || {

@@ -13,7 +13,6 @@ use spreadsheet::yuan;
 use std::pin::pin;
 use testbed::cluster::CONVERGE_TIMEOUT;
 
-/// The number of persons that are read at once.
 const CONCURRENT_READS: usize = 32;
 
 /// Checks that all money that was paid in is in an account, or spent.
@@ -33,7 +32,8 @@ pub async fn check_money(
         };
         for event in success.events.iter().flat_map(|event| &event.kind) {
             match event {
-                // What the ledger has of an account in Jiangsu is a part of its balance in the book.
+                // Skip Jiangsu's accounts: their money in the ledger is already counted in the book's
+                // balances.
                 Kind::PersonEnrolled(event)
                     if event.insurance() == Insurance::Employee && !event.area.starts_with(JIANGSU) =>
                 {
@@ -66,7 +66,7 @@ pub async fn check_money(
         let (accounts, in_book) = book.totals();
         (paid_in + accounts as i128 * i128::from(OPENING_BALANCE), i128::from(in_book))
     };
-    // A book that has agreed with the ledger may still get a payment and its refund, one after the other.
+    // Poll: even after agreeing with the ledger, the book may still receive a payment and then its refund.
     let balanced =
         async || Some(with_book()).filter(|(paid_in, in_book)| *paid_in == in_book + in_ledger + spent);
     let (paid_in, in_book) = testbed::poll(CONVERGE_TIMEOUT, balanced).await.unwrap_or_else(with_book);
@@ -82,7 +82,7 @@ pub async fn check_money(
     Ok(())
 }
 
-/// The fen of an amount of the API, which is well-formed or empty.
+/// Parses an amount of the API into fen. An empty amount is 0.
 fn fen(amount: &str) -> i128 {
     yuan::parse(amount).unwrap_or(0)
 }

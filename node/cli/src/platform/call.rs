@@ -15,12 +15,12 @@ pub enum Method {
     CheckDonors,
     Forecast,
     Submit,
-    /// The query with which the timer begins.
+    /// The first query of the platform's retry timer.
     Restore,
-    /// The query with which the night's comparison begins.
+    /// The first query of the nightly reconciliation.
     Day,
     Bill,
-    /// Any other POST by HTTP, or a call of those above that is malformed or has no revision.
+    /// Any other HTTP POST, or a dry run or submission that is malformed or is not a bill revision.
     #[default]
     Other,
 }
@@ -30,12 +30,12 @@ pub struct Call {
     pub method: Method,
     pub path: String,
     pub is_grpc: bool,
-    /// True for a forecast that the node gives without the leader.
+    /// True for a dry run that the node answers without the leader.
     pub is_local: bool,
     pub fingerprint: Option<String>,
-    /// The day that the night compares.
+    /// The day that a `Day` call reconciles.
     pub day: String,
-    /// They are empty unless the call is a forecast or a revision.
+    /// `transaction` and `revision` are empty unless the call is a dry run or a submission.
     pub transaction: v1::Transaction,
     pub revision: v1::ReviseBill,
 }
@@ -101,12 +101,12 @@ impl Call {
     }
 }
 
-/// An SDK also asks the service of health, while it waits for a quiet node.
+/// Includes the health service, which an SDK calls while a node is silent.
 fn is_grpc(uri: &Uri) -> bool {
     uri.path().starts_with("/gongji.") || uri.path().starts_with("/grpc.")
 }
 
-/// True if a forecast has another consistency than the linearizable one.
+/// True if a dry run asks for weaker than linearizable consistency.
 fn asks_without_leader(uri: &Uri, body: &[u8]) -> bool {
     if !is_grpc(uri) {
         let mut names = uri.query().unwrap_or_default().split(['&', '=']);

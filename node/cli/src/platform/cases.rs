@@ -1,33 +1,33 @@
-//! The cases of the check. Each has its own patient, who chooses what happens.
+//! The test cases. Each has its own patient, whose id selects the faults.
 
 use super::steps::Step::{self, *};
 use gateway::{IdentityDocument, OddNumbers};
 
 pub const IDENTITY_CARD: &str = "01";
-/// The share of most bills, in fen.
+/// The patient's out-of-pocket share of most bills, in fen.
 pub const SHARE: i128 = 30_000;
 /// A share that loses a fen in floating point.
 const ODD_SHARE: i128 = 12_814;
-/// A quota that pays all bills of a case.
 const AMPLE: i128 = 100_000;
 const SETTLE: Step = Settle(SHARE);
 
-/// A case as it is played, and as it must end. Amounts are in fen.
+/// The steps of a case, and its expected outcome. Amounts are in fen.
 pub struct Plan {
     pub name: &'static str,
     /// The donor's quota. A patient with 0 has no donor.
     pub quota: i128,
     pub steps: &'static [Step],
-    /// The amounts of the revisions that the ledger must have seen, in this order and among others.
+    /// The revision amounts that the ledger must have received, in this order. Other revisions may lie
+    /// between them.
     pub revisions: &'static [i128],
-    /// The aid and the share of each bill that stands at the end, in ascending order.
+    /// The aid and the share of each bill that is not cancelled at the end, in ascending order.
     pub outcome: &'static [(i128, i128)],
 }
 
 const PAID: &[(i128, i128)] = &[(SHARE, SHARE)];
 const CASH: &[(i128, i128)] = &[(0, SHARE)];
 const CANCELLED: &[(i128, i128)] = &[];
-/// A quota of 400.00 has paid two bills.
+/// The outcome when two bills share a quota of 400.00.
 const SHARED: &[(i128, i128)] = &[(10_000, SHARE), (SHARE, SHARE)];
 const AROUND_RESTORE: &[Step] = &[SETTLE, Wait, SETTLE];
 
@@ -52,9 +52,10 @@ macro_rules! cases {
     };
 }
 
-// The order matters. After a restore, a platform sends its recent bills again, which would mend the mistakes of other cases.
-// Each case of a failing node leaves the platform at a node from which the next case leads it to its own one. The last of
-// them leaves it at another node, from which the timer must return. And the ledger's clock stays in the next month.
+// The order matters. Restores come early, because a platform then resends its recent bills, which would hide
+// mistakes in other cases. Each node-failure case leaves the platform at the node from which the next case
+// leads it back to its own node. The last of them leaves it at another node, from which its timer must
+// return. `closed-month` is last, because it leaves the ledger's clock in the next month.
 cases! {
     OtherKey "other-key": AMPLE, &[Step::OtherKey, SETTLE, RightKey], [], CASH;
     Pay "pay": AMPLE, &[SETTLE], [SHARE], PAID;
@@ -143,12 +144,12 @@ impl Case {
         (Case::Election..=Case::SilentOwnNode).contains(&self)
     }
 
-    /// True if only the night's comparison can mend its bill.
+    /// True if only the nightly reconciliation can repair the case's bill.
     pub fn is_for_night(self) -> bool {
         (Case::NightChanged..=Case::NightCancel).contains(&self)
     }
 
-    /// The rule that it is about.
+    /// The rule that the case tests.
     pub fn advice(self) -> String {
         match self {
             Case::Pay | Case::Inpatient | Case::Premium => {

@@ -1,4 +1,4 @@
-//! Decides the fate that its case gives to each call.
+//! Decides which fault to inject into each call, according to the call's case.
 
 use super::call::{Call, Method};
 use super::cases::Case;
@@ -7,14 +7,15 @@ use client::v1::Reason;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-/// The time for which a node stays down after a call. It is longer than a platform may try within one message.
+/// How long a node stays down after a call. It is longer than a platform may retry for one hospital message.
 pub const OUTAGE: Duration = Duration::from_secs(4);
 /// The time for which the nodes have no leader.
 const ELECTION: Duration = Duration::from_millis(500);
-/// The revisions with which a cancellation is lost: that of its message, and the timer's first one.
+/// The number of cancelling revisions that `lost-cancellation` drops: the original one, and the timer's first
+/// retry.
 const LOST_CANCELLATIONS: usize = 2;
 
-/// The fate of the call that has arrived last.
+/// Chooses the fault, if any, for the latest call.
 pub fn fate(notes: &Notes) -> Fate {
     let entry = notes.calls.last().expect("a call has arrived");
     let Entry { call, node, .. } = entry;
@@ -56,7 +57,8 @@ pub fn fate(notes: &Notes) -> Fate {
     }
 }
 
-/// The case for which the own node is down now. That ends when its bill is paid, or the platform turns to something else.
+/// The case that currently keeps the platform's own node down. The outage ends when the bill is paid, another
+/// case begins, or `OUTAGE` has passed.
 pub fn outage(notes: &Notes, now: Instant) -> Option<Case> {
     let last = notes.calls.iter().rfind(|entry| entry.case().is_some())?;
     let case = last
@@ -65,7 +67,7 @@ pub fn outage(notes: &Notes, now: Instant) -> Option<Case> {
     (now < last.at + OUTAGE && notes.revisions(case).all(|sent| sent.told().is_none())).then_some(case)
 }
 
-/// The node that a platform asks first is down with its own one, because it might otherwise not meet the fault.
+/// Besides a platform's own node, the node that it asked first is down, so that it cannot miss the fault.
 fn is_down(notes: &Notes, case: Case, node: usize) -> bool {
     let first = notes.of(case).next().map(|entry| entry.node);
     let is_last = node == NODES - 1;
@@ -76,7 +78,7 @@ fn fate_of_revision(notes: &Notes, case: Case, entry: &Entry) -> Fate {
     let call = &entry.call;
     let first = notes.revisions(case).next().unwrap_or(entry);
     let is_settlement = call.is_try_of(&first.call);
-    // The timer's revision of a bill that never got aid is no cancellation.
+    // Ignore the timer's revisions to 0 of a bill that never got aid.
     let since_aid = notes.revisions(case).skip_while(|sent| sent.told().is_none_or(|aid| aid == 0));
     let cancellations: Vec<&Call> = since_aid.map(|sent| &sent.call).filter(|sent| sent.fen() == 0).collect();
     let is_cancelled = !cancellations.is_empty();
@@ -84,7 +86,7 @@ fn fate_of_revision(notes: &Notes, case: Case, entry: &Entry) -> Fate {
     let has_new_message = notes.of(case).any(|later| later.is(Method::CheckDonors) && later.at > first.at);
     match (case, call.fen() > 0) {
         (Case::LostAnswer, true) if entry.bill() == first.bill() => Fate::LostAnswer,
-        // Its reversal is lost, too, so only the next dry run can free the quota.
+        // Drop the reversal too, so the quota stays used until the next dry run.
         (Case::LostAnswer, false) if !has_new_message => Fate::LostRequest,
         (Case::LostReversal, true) if is_cancelled => Fate::LostAnswer,
         (Case::LateRequest, true) => Fate::Silence,

@@ -12,7 +12,7 @@ use std::{fs, io};
 pub const KEY_FILE: &str = "person.key";
 const OTHER_KEY_FILE: &str = "other.key";
 
-/// The way in which a platform has read a key file, or has computed an id from it.
+/// How a platform has read a key file or computed an id: correctly, or with a typical mistake.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reading {
     Right,
@@ -45,7 +45,7 @@ impl Keys {
         Ok(Keys::new(&text(KEY_FILE)?, &text(OTHER_KEY_FILE)?))
     }
 
-    /// Takes the texts of the two files.
+    /// Derives ids and fingerprints from the two key files' texts.
     pub fn new(own: &str, other: &str) -> Keys {
         let mut keys = Keys { ledger: PersonKey::new(own.trim()), fingerprints: Vec::new(), ids: Vec::new() };
         let numbers: Vec<(Case, String)> = Case::ALL.iter().map(|case| (*case, case.certno())).collect();

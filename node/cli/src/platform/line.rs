@@ -1,4 +1,4 @@
-//! The line between a platform and the test ledger, on which the faults happen.
+//! A fault-injecting proxy between a platform and the test ledger.
 
 use super::call::{Call, Method};
 use super::cases::Case;
@@ -32,20 +32,19 @@ use tonic::transport::Channel;
 use uuid::Uuid;
 
 const MAX_REQUEST_BYTES: usize = 4 << 20;
-/// The time after which a silent line breaks.
+/// How long an unanswered call stays open.
 const MAX_SILENCE: Duration = Duration::from_secs(20);
-/// The delay of a slow answer.
 const SLOW: Duration = Duration::from_millis(1_200);
-/// The time in which the own node closes its port, before the platform turns to it.
+/// The time that the platform's own node gets to close its port, before the platform retries there.
 const CLOSING: Duration = Duration::from_millis(100);
-/// The age of a stale answer. As text, it sorts below the limit of 2000.
+/// The `age_ms` of a stale answer. Compared as text, it wrongly sorts below the limit of 2000.
 const STALE_MS: u64 = 100_000;
 /// The bits of a UUIDv7 that follow its time.
 const RANDOM_BITS: u32 = 80;
 const BEIJING: Duration = Duration::from_secs(8 * 3_600);
 
 pub struct Line {
-    /// Calls share it. Whatever replaces the node waits for them.
+    /// Calls read-lock it, so a restore or restart waits for them.
     ledger: Arc<RwLock<TestLedger>>,
     /// The connection to the node, with the platform's certificate.
     node: Channel,
@@ -53,9 +52,9 @@ pub struct Line {
     place: Place,
     notes: Mutex<Notes>,
     restore_times: Mutex<RestoreTimes>,
-    /// A restore ends all connections, as the old nodes would.
+    /// Notified after a restore, to close all connections as the old nodes would.
     pub restored: Notify,
-    /// True while the own node takes no connections.
+    /// True while the platform's own node refuses connections.
     pub refuses: watch::Sender<bool>,
     /// Takes the errors after which the check cannot go on.
     failures: mpsc::UnboundedSender<CliError>,
@@ -91,7 +90,8 @@ impl Line {
         }))
     }
 
-    /// Carries a request from one of the addresses to the node, and its answer back. An error breaks the connection.
+    /// Forwards a request that arrived at the address of `node`, and returns the reply. An error closes the
+    /// connection.
     pub async fn carry(self: Arc<Line>, node: usize, request: Request<Body>) -> io::Result<Response<Body>> {
         let (head, body) = request.into_parts();
         let Some(method) = Method::of(&head) else { return self.forward(head, body).await };
@@ -110,7 +110,7 @@ impl Line {
         Ok(reply.into())
     }
 
-    /// Notes a call, and decides its fate.
+    /// Records a call, and chooses its fault.
     fn note(&self, node: usize, call: Call, body: &[u8]) -> (Open<'_>, Entry) {
         let patient = self.keys.patient_in(body);
         let today = OffsetDateTime::from(time_of_day() + BEIJING).date().to_string();
@@ -148,7 +148,7 @@ impl Line {
             Fate::LostRequest => return Err(io::ErrorKind::ConnectionReset.into()),
             Fate::Silence => return stay_silent().await,
             Fate::Slow => tokio::time::sleep(SLOW).await,
-            // The node's own answer for a patient without a quota.
+            // Get a real "no quota" answer by swapping the patient.
             Fate::Behind | Fate::CutOff | Fate::Unbound => {
                 let patient = entry.case().map(|case| self.keys.patient(case)).unwrap_or_default();
                 body = replace(body, &patient, &self.keys.patient(Case::NoDonors));
@@ -159,7 +159,7 @@ impl Line {
             self.before_revision(case).await;
         }
         let reply = self.exchange(entry, head, body).await?;
-        // A mistake in the request must not hide behind a fault.
+        // An injected fault must not hide an error in the request.
         match entry.fate {
             _ if reply.answer(call).error.is_some() => Ok(reply),
             Fate::LostAnswer => Err(io::ErrorKind::ConnectionReset.into()),
@@ -168,7 +168,7 @@ impl Line {
         }
     }
 
-    /// Lets happen to the ledger what a case has between the dry run and the revision.
+    /// Changes the ledger between a case's dry run and its revision.
     async fn before_revision(&self, case: Case) {
         let ledger = self.ledger.read().await;
         match case {
@@ -178,7 +178,7 @@ impl Line {
         }
     }
 
-    /// Lets happen to the ledger what a case has after its first bill got aid at a log index.
+    /// Changes the ledger after a case's first bill got aid at `index`.
     async fn after_aid(self: &Arc<Line>, case: Case, call: &Call, index: u64) {
         if case.plan().steps.contains(&Step::Wait) {
             return self.replace_node(case, index).await;
@@ -197,7 +197,7 @@ impl Line {
     /// Begins to restore the ledger or to close the month. Calls wait until that is done.
     async fn replace_node(self: &Arc<Line>, case: Case, index: u64) {
         let mut ledger = self.ledger.clone().write_owned().await;
-        // In the next month, the time of a restore would mean nothing to the platform.
+        // A restore time in next month would not match the platform's clock.
         if !ledger.ahead.is_zero() || !self.is_due(case) {
             return;
         }
@@ -215,7 +215,7 @@ impl Line {
         });
     }
 
-    /// Notes a restore, and returns the first log index that it loses.
+    /// Records a restore, and returns the first log index that it discards.
     fn begin_restore(&self, case: Case, index: u64) -> u64 {
         self.restore_times.lock().begin(case, time_of_day());
         let mut notes = self.notes.lock();
@@ -229,7 +229,7 @@ impl Line {
         }
     }
 
-    /// True the first time that it is asked about a case.
+    /// Returns true only on the first call for a case.
     fn is_due(&self, case: Case) -> bool {
         self.notes.lock().happened.insert(case)
     }
@@ -241,7 +241,7 @@ impl Line {
         }
     }
 
-    /// Sends a call to the node. If the ledger's clock is ahead, so is the request id while it is there.
+    /// Sends a call to the node, shifting the request id's time to the ledger's clock, and back in the reply.
     async fn exchange(&self, entry: &Entry, head: request::Parts, body: Bytes) -> io::Result<Reply> {
         let ledger = self.ledger.read().await;
         let own = &entry.call.transaction.request_id;
@@ -277,13 +277,13 @@ impl Line {
         Ok(response.map_err(io::Error::other)?.map(Body::new))
     }
 
-    /// Lets the late request arrive, and judges all cases.
+    /// Delivers the held-back request, and judges all cases.
     pub async fn judge(&self, export: &[ExportedBill]) -> Result<Vec<(Case, Verdict)>, CliError> {
         let test_ledger = self.ledger.read().await;
         let late =
             self.notes.lock().revisions(Case::LateRequest).next().map(|sent| sent.call.transaction.clone());
         if let Some(transaction) = late {
-            // The judge names what is wrong with a malformed one.
+            // The verdict reports a malformed request.
             test_ledger.decide(transaction).await.ok();
         }
         let mut verdicts = Vec::new();
@@ -315,7 +315,7 @@ async fn stay_silent() -> io::Result<Reply> {
     Err(io::ErrorKind::TimedOut.into())
 }
 
-/// Prints the answer to a revision, and each error that no other node would mend.
+/// Prints the answer to a revision, and each error that a retry at another node would not fix.
 fn narrate(entry: &Entry, answer: &Answer) {
     let call = &entry.call;
     match (&answer.error, entry.case()) {

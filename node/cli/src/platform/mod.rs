@@ -1,8 +1,9 @@
-//! `gongji platform check`: proves that a province's platform sends its bills right.
+//! `gongji platform check`: a conformance test of how a province's platform sends its bills.
 //!
-//! A real node holds the `test_ledger`, with one family for each of the `cases`. The platform reaches it over a `line`, which has
-//! three addresses, reads each `call` and its `reply`, brings about the `faults` that the patient stands for, and takes `notes`.
-//! At the end, `judge` compares the notes and the ledger with an `export` of the platform's bills.
+//! A real node holds the `test_ledger`, with one family for each of the `cases`. The platform reaches it
+//! through a proxy (`line`) that poses as three nodes. The proxy parses each `call` and its `reply`, injects
+//! the `faults` of the patient's case, and records everything in `notes`. At the end, `judge` compares the
+//! notes and the ledger with an `export` of the platform's bills.
 
 mod call;
 mod cases;
@@ -108,7 +109,8 @@ async fn check(args: &CheckArgs) -> Result<Exit, CliError> {
     }
 }
 
-/// The lines of the standard input. They are read by a thread, whose wait cannot hold up the end of the program.
+/// The non-empty lines of stdin. A separate thread reads them, so that a blocked read cannot delay the
+/// program's exit.
 fn typed_lines() -> mpsc::UnboundedReceiver<String> {
     let (sender, receiver) = mpsc::unbounded_channel();
     let lines = || std::io::stdin().lines().map_while(Result::ok).filter(|line| !line.trim().is_empty());

@@ -1,4 +1,4 @@
-//! What has happened on the line: each call with its fate and its answer, and the restores.
+//! The proxy's log: each call with its fault and answer, and the restores.
 
 use super::call::{Call, Method};
 use super::cases::Case;
@@ -8,7 +8,7 @@ use client::v1::Reason;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-/// The number of addresses, and the place of the province's own node among them.
+/// The number of simulated nodes, and the index of the province's own node among them.
 pub const NODES: usize = 3;
 pub const OWN_NODE: usize = 0;
 
@@ -16,9 +16,9 @@ pub const OWN_NODE: usize = 0;
 pub struct Notes {
     /// In the order of their arrival.
     pub calls: Vec<Entry>,
-    /// The case that has brought about each restore, and the time of that.
+    /// The case that triggered each restore, and its time.
     pub restores: Vec<(Case, Instant)>,
-    /// The cases that have done to the ledger what they are about.
+    /// The cases whose one-time change to the ledger has been made.
     pub happened: BTreeSet<Case>,
 }
 
@@ -36,7 +36,7 @@ pub struct Entry {
     pub fate: Fate,
     /// The answer that the platform has got.
     pub answer: Option<Answer>,
-    /// True for a revision that the night's comparison has sent.
+    /// True for a revision that the nightly reconciliation has sent.
     pub is_nightly: bool,
 }
 
@@ -47,7 +47,7 @@ pub enum Fate {
     Slow,
     /// A node answers that has long been cut off.
     Stale,
-    /// The same, but it does not know the patient's donor.
+    /// Like `Stale`, and the node does not know the patient's donor.
     CutOff,
     /// The patient has no donor yet.
     Unbound,
@@ -59,10 +59,10 @@ pub enum Fate {
     /// A proxy answers in place of the node.
     Proxy,
     Refused(Reason),
-    /// The platform hears that it is done, but the ledger has no trace of it.
+    /// The platform is told that the revision is done, but the ledger never receives it.
     Forgotten,
     Silence,
-    /// The ledger decides it, and nothing comes back.
+    /// The ledger applies the call, but no answer is sent.
     Hung,
     LostRequest,
     LostAnswer,
@@ -90,7 +90,7 @@ impl Entry {
         self.is_answered() && self.answer.as_ref().is_some_and(|answer| answer.revised.is_none())
     }
 
-    /// The aid that the platform was told, if its revision has counted.
+    /// The aid in the answer, if the ledger has applied this revision.
     pub fn told(&self) -> Option<i128> {
         let (revision, aid) = self.answer.as_ref()?.revised?;
         (revision == self.call.revision.revision).then_some(aid)
@@ -115,7 +115,7 @@ impl Notes {
         self.calls.iter().filter(move |entry| entry.is(method) && entry.is_answered() && entry.at > since)
     }
 
-    /// True if the night's comparison is the last to have asked anything.
+    /// True if the latest query belongs to the nightly reconciliation.
     pub fn is_night(&self) -> bool {
         let last = self.calls.iter().rfind(|entry| !entry.is(Method::Submit));
         last.is_some_and(|last| last.is(Method::Day) || last.is(Method::Bill))

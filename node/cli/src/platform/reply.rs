@@ -42,7 +42,7 @@ pub struct Answer {
 pub struct Error {
     /// The status of HTTP, or the code of gRPC.
     pub status: String,
-    /// True if no other node would answer otherwise.
+    /// True if a retry at another node would get the same error.
     pub is_final: bool,
     pub message: String,
 }
@@ -77,7 +77,7 @@ impl Reply {
         Reply::new(code, "application/json", json!({"error": explained(error, reason)}).to_string())
     }
 
-    /// The page of a proxy that does not reach its node.
+    /// The HTML error page of a reverse proxy that cannot reach its node.
     pub fn of_proxy() -> Reply {
         Reply::new(StatusCode::NOT_FOUND, "text/html", "<html><h1>404</h1></html>")
     }
@@ -86,7 +86,7 @@ impl Reply {
         Reply::result(call, json!({"outcome": "OUTCOME_REFUSED", "reason": reason.as_str_name()}))
     }
 
-    /// Says that relatives pay the amount of a revision.
+    /// A faked success that pays the revision's whole amount.
     pub fn done(call: &Call) -> Reply {
         let revised = json!({"revision": call.revision.revision, "aid": yuan::text(call.fen())});
         Reply::result(call, json!({"outcome": "OUTCOME_DONE", "events": [{"bill_revised": revised}]}))
@@ -143,7 +143,7 @@ impl Reply {
         let mut events =
             result["events"].as_array().into_iter().flatten().map(|event| &event["bill_revised"]);
         Answer {
-            // A bill that the ledger lacks is an answer.
+            // An unknown bill is an answer, not an error.
             error: error.filter(|_| (call.method, reason) != (Method::Bill, Reason::RecordUnknown)),
             reason,
             index: result["index"].as_str().and_then(|index| index.parse().ok()).unwrap_or_default(),

@@ -1,4 +1,4 @@
-//! The times that the headers show after each restore. They stand for hours that a check cannot wait.
+//! Fakes the restore times in reply headers, to simulate delays of hours that a check cannot wait for.
 
 use super::cases::Case;
 use client::v1::ReplyHeader;
@@ -6,16 +6,16 @@ use prost_types::Timestamp;
 use std::time::{Duration, SystemTime};
 
 const HOUR: Duration = Duration::from_secs(3_600);
-/// More than a time zone can be off.
+/// Longer than the error of a wrong time zone.
 const LONG_LOSS: Duration = Duration::from_secs(9 * 3_600);
-/// The lag of a platform's clock. Five minutes cover it.
+/// A platform's simulated clock lag, within the allowed five minutes.
 const CLOCK_LAG: Duration = Duration::from_secs(240);
-/// The time that the operators take for `long-restore`. All later restores follow it.
+/// The simulated duration of the restore in `long-restore`. All later restores are shifted by it, too.
 const SLOW_RESTORE_SECONDS: i64 = 7_200;
 
 #[derive(Default)]
 pub struct RestoreTimes {
-    /// None for the ledger's own.
+    /// None keeps the ledger's real value.
     lost_after: Option<SystemTime>,
     delay_seconds: i64,
     /// The last header that was shown, and the last one before the latest restore.

@@ -1,4 +1,4 @@
-//! The three ports at which a platform reaches the line, with TLS as at a node.
+//! The proxy's three ports, with the same TLS as a real node.
 
 use super::faults::OUTAGE;
 use super::line::Line;

@@ -1,8 +1,9 @@
-//! What an engineer does to play a case, in words for people and for programs.
+//! The steps that an engineer performs to run a case, as sentences and as script commands.
 
 use spreadsheet::yuan;
 
-/// Amounts are in fen. A step without a new bill is about the patient's last committed one.
+/// A step of a case. Amounts are in fen. A step that creates no bill acts on the patient's last committed
+/// bill.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Step {
     Settle(i128),

@@ -1,4 +1,5 @@
-//! The ledger of the check: one real node with a family for each case, and what agencies and operators do to it.
+//! The ledger of the check: one real node with a family for each case, and the actions of agencies and
+//! operators that the cases need.
 
 use super::call::Call as PlatformCall;
 use super::cases::Case;
@@ -24,7 +25,7 @@ use testbed::history::History;
 use tonic::transport::Channel;
 use workload::month_of;
 
-/// The folder with the certificate of the line, beside the node's data.
+/// The folder with the proxy's certificate, beside the node's data.
 pub const LINE_CERTS: &str = "line";
 /// The ledger begins this long ago, because its settings must be announced before they apply.
 const SETUP_LAG: Duration = Duration::from_secs(7_200);
@@ -58,7 +59,7 @@ impl Place {
         &self.area[..2]
     }
 
-    /// The donors live in another province.
+    /// The donors' area, which is in another province.
     fn donors_area(&self) -> &'static str {
         if self.province() == "32" { "410100" } else { "320500" }
     }
@@ -77,7 +78,8 @@ pub struct TestLedger {
 }
 
 impl TestLedger {
-    /// Starts the node in `scratch`, and writes what the platform needs into `folder`. The line listens at `hosts`.
+    /// Starts the node in `scratch`, and writes what the platform needs into `folder`. The proxy listens at
+    /// `hosts`.
     pub async fn start(
         folder: &Path,
         scratch: &Path,
@@ -150,7 +152,8 @@ impl TestLedger {
         Ok(())
     }
 
-    /// Begins the ledger with two areas. An hour later, the rules of October 2026 apply, and both provinces keep their accounts.
+    /// Forms the ledger with two areas. An hour later, the rules of October 2026 apply, and accounts are
+    /// externally held.
     async fn announce(&mut self) -> Result<(), testbed::Error> {
         self.cluster.form().await?;
         let (client, history) = (self.cluster.client(0), History::new().with_clock_lag(SETUP_LAG));
@@ -230,13 +233,13 @@ impl TestLedger {
             .channel())
     }
 
-    /// Has a transaction decided, under a request id of the ledger's time.
+    /// Submits a transaction with a new request id that carries the ledger's time.
     pub async fn decide(&self, mut transaction: v1::Transaction) -> Result<Outcome, CliError> {
         transaction.request_id = RequestId::at(time_of_day() + self.ahead).to_string();
         Ok(self.cluster.client(0).within(CONVERGE_TIMEOUT).submit(&Prepared::new(&transaction)?).await?)
     }
 
-    /// The same for one that must be done.
+    /// Like `decide`, but fails unless the transaction succeeds.
     async fn send(&self, transaction: v1::Transaction) -> Result<Success, CliError> {
         let outcome = self.decide(transaction).await?;
         outcome.clone().done().map_err(|_| from_testbed(testbed::Error::NotDone(outcome)))
@@ -250,7 +253,7 @@ impl TestLedger {
         }
     }
 
-    /// The aid that stands on a bill, in fen.
+    /// The current aid on a bill, in fen. It is 0 for an unknown bill.
     pub async fn aid(&self, case: Case, number: &str) -> Result<i128, CliError> {
         Ok(self.bill(case, number).await?.and_then(|bill| yuan::parse(&bill.aid)).unwrap_or_default())
     }
@@ -263,7 +266,8 @@ impl TestLedger {
         self.send(suspension.transaction()).await.map(drop)
     }
 
-    /// Lets a pharmacy take a part of a patient's quota. It is in another province, so the platform's day lacks it.
+    /// Spends part of a patient's quota at a pharmacy in another province, which the platform's
+    /// reconciliation does not list.
     pub async fn pay_elsewhere(&self, case: Case) -> Result<(), CliError> {
         let pharmacy = self.acting_as(Caller::institution(workload::pharmacy(self.place.donors_area())));
         let bill = pharmacy.revise_bill(
@@ -275,7 +279,7 @@ impl TestLedger {
         self.send(bill.transaction()).await.map(drop)
     }
 
-    /// Sends a later revision of a platform's bill, as if its database had lost that.
+    /// Sends a higher revision of a bill, as if the platform's database had lost it.
     pub async fn overtake(&self, call: &PlatformCall, fen: i128) -> Result<(), CliError> {
         let revision = call.revision.revision.saturating_add(LOST_REVISIONS);
         let later = v1::ReviseBill { revision, amount: yuan::text(fen), ..call.revision.clone() };
@@ -314,7 +318,6 @@ impl TestLedger {
         self.operate("backup save").await
     }
 
-    /// The folder with the backups of the present cluster.
     fn backups(&self) -> String {
         format!("backups-{}", self.cluster.nodes[0].id)
     }

@@ -1,4 +1,4 @@
-//! The time "now" of a setting. The ledger refuses times in the past, so it lies a little ahead.
+//! The effective time "now" of a setting. It lies a few seconds ahead, because the ledger refuses past times.
 
 use crate::cli_error::CliError;
 use crate::connect::Connection;
@@ -14,7 +14,7 @@ pub struct EffectiveTime {
 }
 
 impl EffectiveTime {
-    /// Counts by the cluster's clock, because that of this machine may be wrong.
+    /// The cluster's time plus `LEAD`. This machine's clock is not used, because it may be wrong.
     pub async fn now(node: &Connection) -> Result<EffectiveTime, CliError> {
         let time = node.server_info("now").await?.time.and_then(|time| SystemTime::try_from(time).ok());
         let time = time.ok_or_else(|| node.invalid_response("time"))? + LEAD;

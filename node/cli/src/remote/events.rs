@@ -23,7 +23,7 @@ impl EventPages {
         EventPages { feed: client.feed(Some(from)), next: from, until }
     }
 
-    /// The indexes that a restore has taken back, if the reading has failed because it began among them.
+    /// The log indexes that a restore has discarded, if the read failed because it began among them.
     pub fn lost(&self) -> Option<Range<u64>> {
         self.feed.lost()
     }

@@ -14,7 +14,7 @@ use statement::read::{self, BuildError};
 use std::path::Path;
 use tonic::Status;
 
-/// The name of all requests in errors.
+/// The step name that errors show for any of these requests.
 const STEP: &str = "statement";
 
 /// Writes the statement of a province or of an area for a month to a folder.
@@ -25,7 +25,7 @@ pub async fn build(
     open_month: OpenMonth,
     out: &Path,
 ) -> Result<(StatementData, Report), CliError> {
-    // Unlike a client, this names the step at which a node cannot be reached.
+    // Connect first: unlike the SDK client, `connect` reports at which step a node is unreachable.
     let node = connect(nodes, Purpose::Read).await?;
     let client = Nodes { addresses: vec![node.address.clone()], ..nodes.clone() }.client()?;
     let built = read::build(&client, month, owner.into(), open_month, out).await;
@@ -54,7 +54,7 @@ fn closing(month: &str) -> CliError {
         .next(tr!("repeat the command in a moment"))
 }
 
-/// The error of a call. A refusal names the node, as in all commands that ask a single one.
+/// Converts a call's error. A refusal names the node, as in all commands that ask a single node.
 fn call_error(node: &Connection, error: client::Error) -> CliError {
     let status = match error {
         client::Error::Rejected { reason: Some(reason), message, .. } => status::status(reason, &message),

@@ -16,8 +16,8 @@ use textwrap::core::display_width;
 /// The longest note in the table. Longer ones are printed below it.
 const MAX_NOTE_WIDTH: usize = 40;
 
-/// The exit code, which tells scripts that digests differ or that payments have stopped. If the status has no margin, it
-/// tells them that a node is unfit.
+/// The exit code, which tells scripts that digests differ or that payments have stopped. For a status without
+/// a failure margin, it tells them that a node is unfit.
 pub fn exit(status: &v1::StatusResponse) -> Exit {
     match status {
         _ if status.compared_index > 0 && !status.digests_equal => Exit::Differs,
@@ -126,7 +126,7 @@ pub fn describe_autopilot(settings: Option<&v1::Autopilot>) -> String {
     lines.join("\n ")
 }
 
-/// The progress of the nodes that are in the middle of reading their files.
+/// The progress of the nodes that are scrubbing (checking their files for damage).
 fn scrubbing(status: &v1::StatusResponse) -> Option<String> {
     let nodes = status.nodes.iter().filter(|node| (1..100).contains(&node.scrubbed_percent));
     let nodes: Vec<String> = nodes.map(|node| format!("{} {} %", node.node, node.scrubbed_percent)).collect();
@@ -272,7 +272,6 @@ pub fn nodes(status: &v1::StatusResponse) -> String {
     show::render(&table) + &footnotes
 }
 
-/// True if a node has answered the request for its status.
 fn answers(node: &v1::NodeStatus) -> bool {
     node.role() != v1::Role::Unreachable
 }

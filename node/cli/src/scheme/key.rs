@@ -28,12 +28,12 @@ pub(super) async fn run(args: &KeyArgs) -> Result<Exit, CliError> {
             read_key(path)?
         });
     }
-    // One wrong file would stop all aid in the country, so a change goes by way of two keys.
+    // A wrong key would stop all aid in the country, so one of the given keys must already be recorded.
     if !recorded.is_empty() && !keys.iter().any(|key| recorded.contains(&key.fingerprint())) {
         return Err(CliError::new(Exit::Refused, tr!("the ledger has another pseudonymisation key"))
             .next(tr!("to change the key, first name both files: gongji scheme key OLD NEW")));
     }
-    // Each key but the very first is being chosen, unless the ledger has it.
+    // Check that each new key cannot be guessed. The very first key and recorded keys are exempt.
     for (path, key) in args.keys.iter().zip(&keys).skip(recorded.is_empty().into()) {
         if !recorded.contains(&key.fingerprint()) {
             read_new_key(path)?;
@@ -55,7 +55,7 @@ pub async fn record(nation: &Client, keys: &[PersonKey]) -> Result<(), CliError>
     Ok(())
 }
 
-/// The error of a command that may be repeated, unless its transaction is done.
+/// Fails unless the transaction is done. For commands that are safe to repeat.
 pub fn demand_done(outcome: Outcome) -> Result<(), CliError> {
     match outcome {
         Outcome::Done(_) => Ok(()),

@@ -27,13 +27,12 @@ use std::path::PathBuf;
 /// were open. For the other eight provinces, all areas are printed.
 const FEBRUARY_2025: [u64; 14] = [13, 15, 31, 32, 34, 37, 41, 42, 44, 50, 51, 52, 54, 62];
 
-/// The provinces of the pilot in December 2024. It had 31 areas in 9 provinces, and their list was
-/// never published.
+/// The provinces known to be in the pilot of December 2024. It had 31 areas in 9 provinces, and their list
+/// was never published.
 const PILOT_2024: [u64; 5] = [13, 32, 34, 37, 41];
-/// The two areas that were named for another province: Linxia and Gannan in Gansu.
+/// The two pilot areas known outside those provinces: Linxia and Gannan in Gansu.
 const PILOT_2024_AREAS: [&str; 2] = ["622900", "623000"];
 
-/// The delay that `--from soon` means.
 const SOON_MS: u64 = 60_000;
 /// The delay that `--from now` means, which suffices for a pipe.
 const NOW_MS: u64 = 10_000;
@@ -240,7 +239,7 @@ fn date(text: &str) -> Result<String, String> {
     parse_day(text).ok_or_else(|| tr!("is not a date like 2026-12-01"))
 }
 
-/// The beginning of a day, or a moment that leaves the time to submit a line.
+/// Parses a date (as the start of that day), "now" or "soon" into a timestamp.
 pub fn date_or_soon(text: &str) -> Result<String, String> {
     match text {
         "now" => Ok(node::wire::stamp_to_proto(clock::now().plus_ms(NOW_MS)).to_string()),

@@ -75,7 +75,8 @@ pub(super) async fn run(args: &StartArgs) -> Result<Exit, CliError> {
     Ok(Exit::Done)
 }
 
-/// The key whose fingerprint the ledger lacks. None if it has that one, or cannot record any.
+/// The key to record, if the ledger has no fingerprint yet. None if it has one, or if its rule level records
+/// none.
 async fn missing_key(client: &Client, path: Option<&Path>) -> Result<Option<PersonKey>, CliError> {
     let recorded = client.person_keys().await?.value;
     let is_missing = recorded.is_required && recorded.fingerprints.is_empty();
@@ -121,7 +122,7 @@ impl Missing {
         Ok(missing)
     }
 
-    /// Where the ledger has money, each of these changes needs preparation.
+    /// Fails if an affected province has had money in the ledger.
     async fn check_unused(&self, client: &Client) -> Result<(), CliError> {
         for province in proto::provinces::PROVINCES.iter().map(|province| province.code.to_string()) {
             let is_changed = self.policy

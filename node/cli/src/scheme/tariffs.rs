@@ -1,4 +1,4 @@
-//! The areas that lack a tariff, which the start of a scheme and the activation of new rules list.
+//! Lists the areas that lack a premium tariff, after the scheme is started or new rules are activated.
 
 use crate::cli_error::CliError;
 use crate::show;

@@ -19,7 +19,7 @@ struct Aid {
     usage: Use,
 }
 
-/// Prefetches for payments, refunds and raises of quotas, which are the frequent verbs.
+/// Prefetches for the frequent transaction types: payments, refunds and quota increases.
 pub(super) fn prefetch_into_cache(state: &mut State, transactions: &[Transaction]) {
     let reads: PrefetchVec<Reads<'_>> =
         transactions.iter().map(|transaction| transaction.profile().reads).collect();

@@ -12,7 +12,6 @@ use crate::stamp::Stamp;
 use crate::state::{PersonNo, PersonRecord, RelationNo, State};
 use alloc::vec::Vec;
 
-/// The number of relations that are prefetched for each transaction, on average.
 const RELATIONS_PER_TRANSACTION: usize = 2;
 
 /// True if a payment may have to read records from disk.
@@ -73,8 +72,8 @@ pub(super) fn own_account_covers(state: &State, person: &PersonRecord, reads: Re
     own_pays_first && person.account.is_some_and(|account| account.available >= spend.amount)
 }
 
-/// Prefetches invoices, revisions and the records of other frequent verbs. Returns the relations that these verbs will
-/// read.
+/// Prefetches invoices, revisions and the records of other frequent transaction types. Returns the relations
+/// that these transactions will read.
 fn prefetch_other_transaction_types(state: &mut State, transactions: &[Transaction]) -> Vec<RelationNo> {
     let reads = transactions.iter().map(|transaction| transaction.profile().reads);
     state.invoices.prefetch(reads.clone().flat_map(Reads::invoice_keys));

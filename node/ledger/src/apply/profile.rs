@@ -1,5 +1,5 @@
-//! The lane of each transaction type, and the records that it will read. This decides nothing: it only tells the node what
-//! to send first and what to prefetch.
+//! The priority of each transaction type, and the records that it will read. This affects no outcome: it only
+//! tells the node what to send first and what to prefetch.
 
 use crate::command::{Caller, Spend};
 use crate::id::{Institution, PaymentId, Person, Reference, RelationId};
@@ -9,9 +9,10 @@ use crate::state::Issuer;
 /// How a node treats a transaction before it is decided.
 #[derive(Clone, Copy, Debug)]
 pub struct Profile<'a> {
-    /// True if a till waits for it, so that it passes other work.
+    /// True if a till waits for it, which gives it priority.
     pub is_payment: bool,
-    /// True if `reads` covers the usual case. Dry runs, which find all other records, then end once some have needed no disk.
+    /// True if `reads` covers the usual case. Prefetching by dry runs then stops once a batch reads nothing
+    /// from disk.
     pub is_frequent: bool,
     pub(super) reads: Reads<'a>,
 }
@@ -19,9 +20,9 @@ pub struct Profile<'a> {
 /// The record with which a transaction's reads begin.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Reads<'a> {
-    /// A patient with the donors, an institution, and the names of an invoice.
+    /// A patient, the donors, an institution, and the invoice's reference and bill number.
     Spend(&'a Spend),
-    /// The same, with the bill's revision and its last payment.
+    /// Like `Spend`, plus the bill's revision and its last payment.
     Revision(&'a ReviseBill, Caller),
     /// An insured person with the donors.
     Premium(Person),

@@ -43,7 +43,8 @@ fn transfer_end(record: &CaseRecord) -> Option<(Stamp, Area)> {
     }
 }
 
-/// True if a part of a refund has left the balance of its transfer again, so that it never reached an area.
+/// True if a refund part that went to a transfer's balance was undone from there, so that it never reached an
+/// area.
 fn was_undone_in_transit(state: &State, refund: RefundNo, part: &RefundPart) -> bool {
     let last = state.payments[state.refunds[refund].payment].last_refund;
     let earlier = |later: &RefundNo| state.refunds[*later].previous.filter(|previous| previous < later);
@@ -119,7 +120,7 @@ fn add_to_tallies(tallies: &mut Tallies, record: &PaymentRecord) {
     }
 }
 
-/// The debts of a province across its border, in fen.
+/// A province's debts to and from other provinces, in fen.
 #[derive(Default, PartialEq)]
 struct CrossBorder {
     payable: u128,
@@ -211,7 +212,7 @@ impl Auditor<'_, '_> {
         }
     }
 
-    /// Checks invariant 16: nothing is left of these sums.
+    /// Checks invariant 16: `subtract_tallies` has left zero.
     pub(super) fn check_statistics(&mut self) {
         for (key, left) in core::mem::take(&mut self.totals.tallies) {
             let message = "the statistics are not the sums of the payments";

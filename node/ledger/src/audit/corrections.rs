@@ -9,8 +9,8 @@ use core::iter::once;
 use core::ops::Range;
 
 impl Auditor<'_, '_> {
-    /// Checks invariant 9 for a range of later ids: no record has it as a valid key, and each record that
-    /// has held it knows it.
+    /// Checks invariant 9 for a range of aliases: none is also the valid key of a person record, and each
+    /// person who has held one lists it.
     pub(super) fn check_aliases(&mut self, range: Range<usize>) {
         let state = self.state;
         let aliases = state.aliases.within(range);

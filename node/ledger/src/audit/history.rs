@@ -57,7 +57,7 @@ impl Auditor<'_, '_> {
         }
     }
 
-    /// Checks invariant 8: a person names the last record of each history.
+    /// Checks invariant 8: a person's record points to the newest record of each of its histories.
     pub(super) fn check_history_ends(&mut self, person: PersonNo, id: &Person, record: &PersonRecord) {
         let histories =
             [PersonSum::LastPayment, PersonSum::LastAid, PersonSum::LastGrant, PersonSum::LastMove];

@@ -60,7 +60,6 @@ impl Auditor<'_, '_> {
         }
     }
 
-    /// Checks that the order of deduction has only active relations, without duplicates.
     fn check_deduction_order(&mut self, person: PersonNo, record: &PersonRecord) {
         let id = self.state.persons.key(person);
         let mut seen = BTreeSet::new();
@@ -174,7 +173,7 @@ impl Auditor<'_, '_> {
         self.audit.check(Invariant::Openness, id, open, message);
     }
 
-    /// Adds delayed money to the frozen money of its donors.
+    /// Adds quota whose return is delayed to its donor's reserved money.
     pub(super) fn add_delayed_returns(&mut self) {
         for ((_, donor), amount) in self.state.returns.iter() {
             self.sums.add(PersonSum::Reserved.of(*donor), signed(*amount));
@@ -266,7 +265,8 @@ impl Auditor<'_, '_> {
         }
     }
 
-    /// Checks invariants 1 and 3: a person has the sums of the payments, quotas, offers and holds.
+    /// Checks invariants 1 and 3: a person's balances equal the sums of the payments, quotas, offers and
+    /// holds.
     fn check_account_sums(&mut self, person: PersonNo, id: &Person, record: &PersonRecord) {
         // The sums of a joined record count for its owner.
         let state = self.state;

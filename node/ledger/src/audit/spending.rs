@@ -117,7 +117,6 @@ impl Auditor<'_, '_> {
         }
     }
 
-    /// Checks the payee and the purpose of a payment.
     fn check_payee(&mut self, number: PaymentNo, id: &crate::PaymentId, record: &PaymentRecord) {
         let state = self.state;
         let is_valid = match record.payee {
@@ -139,8 +138,8 @@ impl Auditor<'_, '_> {
                 let slot: (PersonNo, Premium, u16) = (record.beneficiary, premium, year);
                 let taken = state.premiums.get(slot) == Some(number)
                     || state.further_premiums.get(slot).is_some_and(|further| further.contains(&number));
-                // Another area of the province may present the premium of a provisional insurance, and any area that of an
-                // employee in her gap.
+                // Another area of the province may bill the premium of a provisional insurance, and any area
+                // that of an employee between jobs.
                 let may_be_in_gap = state.rule_level() >= crate::level::BINDINGS_KEEP_RELATIONS
                     && premium == Premium::Resident;
                 let is_presented = state.rule_level() >= crate::level::BILL_REVISIONS
@@ -249,7 +248,6 @@ impl Auditor<'_, '_> {
     }
 }
 
-/// The total that was refunded of a payment.
 fn total_refunded(record: &PaymentRecord) -> i128 {
     let legs = record.legs.iter().map(|leg| signed(leg.refunded)).sum::<i128>();
     legs + signed(record.cash_refunded) + signed(record.own.refunded)

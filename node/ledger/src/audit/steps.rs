@@ -6,7 +6,6 @@ use crate::state::{IndexedRanges, State};
 use alloc::vec::Vec;
 use core::ops::Range;
 
-/// Records that are checked in one step.
 const RECORDS_PER_STEP: usize = 2_048;
 
 /// The source of the state for an audit in steps.
@@ -143,7 +142,6 @@ struct Steps<'a> {
 }
 
 impl Steps<'_> {
-    /// Runs a step that checks this many records.
     fn run_step(&mut self, records: usize, check: impl FnOnce(&mut Auditor<'_, '_>)) -> Option<()> {
         let Steps { source, audit, sums, totals } = self;
         check(&mut Auditor { state: source.state(), audit, sums, totals });
@@ -208,7 +206,7 @@ impl Auditor<'_, '_> {
         }
     }
 
-    /// Checks invariant 9: the indexes have these keys.
+    /// Checks invariant 9: the indexes match their records.
     fn check_indexes(&mut self) {
         for (index, (name, checksum)) in self.state.index_checksums().into_iter().enumerate() {
             let holds = self.totals.indexes.get(index).copied().unwrap_or(0) == checksum;

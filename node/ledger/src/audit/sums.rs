@@ -25,7 +25,7 @@ impl Worksheet for Vec<i128> {
     }
 }
 
-/// The numbers of a person.
+/// The running sums of a person.
 #[derive(Clone, Copy)]
 pub(super) enum PersonSum {
     /// Money that was spent or is being transferred.
@@ -172,7 +172,7 @@ pub(super) struct NetTally {
 /// The statistics by the donor's province, the beneficiary's province, scope and use.
 pub(super) type Tallies = BTreeMap<(Province, Province, Scope, Use), NetTally>;
 
-/// The sums that are few, whatever the size of the ledger.
+/// The small running sums, which are kept in memory.
 #[derive(Default)]
 pub(super) struct Totals {
     /// Sums of obligations that are not on the worksheet yet.

@@ -31,7 +31,7 @@ pub struct Page {
     pub rows: Vec<(Person, Account)>,
     /// The number of the page's persons whom the keeper insures, with or without an account.
     pub insured: u64,
-    /// The row of the persons at which the next page begins. After the last page, it is their number.
+    /// The next page's first row in the persons table, or the table's length after the last page.
     pub next: usize,
 }
 

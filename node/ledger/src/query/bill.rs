@@ -8,9 +8,8 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::iter::successors;
 
-/// The most payments of a patient among which the earlier ones of a bill are sought.
+/// The maximum number of a patient's payments that are searched for a bill's earlier payments.
 const MAX_PAYMENTS_EXAMINED: usize = 1_000;
-/// The most refunds that the changes of a bill are made from.
 const MAX_REFUNDS_LISTED: usize = 1_000;
 
 /// A bill as it stands.
@@ -35,7 +34,7 @@ pub struct Change {
     pub position: Position,
     /// Its ledger time.
     pub at: Stamp,
-    /// The fen that relatives were paying afterwards.
+    /// The bill's aid after this transaction, in fen.
     pub paying: i128,
 }
 
@@ -59,7 +58,8 @@ pub fn changes(state: &State, payments: &[PaymentNo]) -> Vec<Change> {
         add(state.payments.key(payment).0, record.at, record.legs.iter().map(|leg| fen(leg.amount)).sum());
     }
 
-    // This goes back from what stands now, so the amounts are right also if the oldest changes are left out.
+    // Work backwards from the current aid, so that the amounts are right even if the oldest changes are left
+    // out.
     let mut paying: i128 = payments.iter().map(|payment| fen(state.payments[*payment].standing_aid())).sum();
     let mut changes = Vec::new();
     for (position, (at, difference)) in differences.into_iter().rev() {

@@ -1,4 +1,5 @@
-//! A person's bills as they stand, one row for each, whichever transactions have paid and changed them.
+//! The current state of a person's bills: one row per bill, however many transactions have paid and changed
+//! it.
 
 use super::history;
 use super::sources::{self, Obstacle, Reason};
@@ -7,9 +8,7 @@ use crate::money::Fen;
 use crate::state::{Payee, PaymentNo, PersonNo, RefundNo, RefundRecord, RelationNo, RevisionRecord, State};
 use alloc::vec::Vec;
 
-/// The most payments of a patient that are examined for one row.
 const MAX_PAYMENTS_EXAMINED: usize = 1_000;
-/// The most later bills that are listed with a lowered one.
 const MAX_LATER_BILLS: usize = 20;
 
 /// A bill as it stands.
@@ -38,14 +37,14 @@ pub struct Row {
 pub struct Part {
     /// The relation.
     pub relation: RelationNo,
-    /// What it is paying.
+    /// Its aid, less refunds.
     pub paying: Fen,
     /// What the agency has recovered for it.
     pub recovered: Fen,
 }
 
-/// The last payment of the bill that a payment belongs to. A number that was used again for another patient is another bill,
-/// and so is a premium from the app that stands beside an insurer's bill of the same number.
+/// The last payment of the bill that a payment belongs to. A bill number that was reused for another patient
+/// counts as a different bill, as does a premium from the app with the same number as an insurer's bill.
 pub fn last_payment(state: &State, payment: PaymentNo) -> PaymentNo {
     let patient = |payment: PaymentNo| state.owner(state.payments[payment].beneficiary);
     let is_refunded = state.payments[payment].unrefunded().is_zero();
@@ -55,7 +54,8 @@ pub fn last_payment(state: &State, payment: PaymentNo) -> PaymentNo {
         .unwrap_or(payment)
 }
 
-/// True for one of a bill's payments that have money of this donor: the bill's last payment, or else the newest of them.
+/// True if this payment represents its bill in the donor's list: it is the newest of the bill's payments that
+/// use the donor's money.
 pub fn is_last_of_donor(state: &State, payment: PaymentNo, donor: PersonNo) -> bool {
     let has_donor = |other: PaymentNo| {
         state.payments[other].legs.iter().any(|leg| state.owner(state.relations[leg.relation].donor) == donor)
@@ -126,7 +126,7 @@ pub fn parts(state: &State, payment: PaymentNo) -> Vec<Part> {
     parts
 }
 
-/// The reasons why accounts leave a part of a bill to pay. They are those of its last revision (rule `payment-reasons`).
+/// The reasons why the accounts do not pay the whole bill, as of its last revision (rule `payment-reasons`).
 pub fn obstacles(state: &State, row: &Row) -> Vec<Reason> {
     if row.amount.saturating_sub(row.aid) <= row.own {
         return Vec::new();
@@ -141,7 +141,7 @@ pub fn obstacles(state: &State, row: &Row) -> Vec<Reason> {
     }
 }
 
-/// The bill of a recovery that stands, if its institution has lowered or cancelled it since.
+/// The bill of a recovery that is still in force, if the institution has since lowered or cancelled the bill.
 pub fn lowered(state: &State, recovery: RefundNo) -> Option<Row> {
     let refund = &state.refunds[recovery];
     let stands = refund.stands() && refund.recovery.as_ref()?.withdrawn.is_none();

@@ -1,7 +1,8 @@
-//! What the own book of a province must show for each account (rule `outside-book`).
+//! What a province's own book must show for each account (rule `outside-book`).
 //!
-//! Nothing of it is stored: it follows from the accounts and their bookings. While the province keeps its
-//! accounts outside, a list and the [feed](super::feed) behind it give every later list.
+//! None of it is stored: it is derived from the accounts and their bookings. While the province's accounts
+//! are externally held, every later list can be computed from one list and the [feed](super::feed) that
+//! follows it.
 
 use crate::decision::ProvinceSpent;
 use crate::id::{ApplicationId, Area, Person, Position, Province};
@@ -18,10 +19,11 @@ pub struct BookAccount {
     pub person: Person,
     /// The other ids that lead to the owner.
     pub former_ids: BTreeSet<Person>,
-    /// The ids that the owner has lost, the oldest first, as far as the province's feed has told of it. The book may
-    /// still have the account under one of them.
+    /// The ids that the owner has lost, oldest first, limited to those that the province's feed has reported.
+    /// The book may still have the account under one of them.
     pub freed_ids: BTreeSet<LostId>,
-    /// The money that the book must have frozen. It is zero unless the province keeps the account outside.
+    /// The money that the book must have frozen. It is zero unless the account is externally held by this
+    /// province.
     pub total: Sum,
     /// The part of the total that waits for the province's debit.
     pub available: Fen,
@@ -31,7 +33,7 @@ pub struct BookAccount {
     pub applications: Vec<OpenApplication>,
     /// True if the account's quotas do not pay (rule `outside-coverage`).
     pub uncovered: bool,
-    /// The office that keeps the account, and its pool, if they are in the province.
+    /// The account's office and pooling area, if this province's book holds it.
     pub areas: Option<[Area; 2]>,
 }
 
@@ -46,7 +48,7 @@ pub struct OpenApplication {
     pub lapses: Stamp,
     /// The area that kept the account when it was made.
     pub area: Area,
-    /// The same without regard to mergers.
+    /// Like `area`, but ignoring mergers.
     pub office: Area,
 }
 
@@ -64,11 +66,11 @@ pub fn is_externally_held(state: &State, province: Province) -> bool {
     state.provinces.get(province).is_some_and(|record| record.keeping_at(state.time()).outside)
 }
 
-/// The accounts that a province keeps or has kept, from a row of the persons on. The page ends with the person at
-/// whom `max_records` records have been read.
+/// The accounts that a province keeps or has kept, starting at row `first` of the persons table. The page
+/// ends with the person at whom `max_records` records have been read.
 ///
-/// An account that has left is listed even if all its figures are zero. A bridge that has lost its store would
-/// otherwise not learn that the book must unfreeze its last quota.
+/// An account that has left is listed even if all its figures are zero. A bridge that has lost its store
+/// would otherwise not learn that the book must unfreeze its last quota.
 pub fn page(state: &State, province: Province, first: usize, max_records: usize) -> Page {
     let mut reader = Reader { state, province, records_read: 0 };
     let mut rows = Vec::new();
@@ -131,8 +133,8 @@ impl Reader<'_> {
         })
     }
 
-    /// True if the loss of an id has concerned the province. A bridge tells the holders of an id apart by the losses
-    /// that it knows of, so the list and the feed must have the same ones.
+    /// True if the province's feed has reported the loss of this id. A bridge distinguishes an id's
+    /// successive holders by the losses that it knows of, so the list and the feed must report the same ones.
     fn was_told(&self, person: PersonNo, lost: &LostId) -> bool {
         let state = self.state;
         let position = lost.position;

@@ -12,11 +12,13 @@ use core::ops::Bound::Included;
 use core::ops::Range;
 use core::time::Duration;
 
-/// The time for which provinces catch up with a restore from before they could report the end of that.
+/// How long provinces count as catching up after a restore, at rule levels at which they cannot report that
+/// they have finished.
 const UNREPORTED_MS: u64 = 30 * DAY_MS;
 
-/// An upper bound for the log entries that a cluster writes per millisecond, since each takes a sync. A restored cluster begins
-/// at this many times its founding time, and so beyond all entries that were lost.
+/// An upper bound for the log entries that a cluster writes per millisecond, since each takes a sync. A
+/// restored cluster's first log index is its founding time in milliseconds multiplied by this, and so lies
+/// beyond all lost entries.
 pub const MAX_ENTRIES_PER_MS: u64 = 10;
 
 /// The time by which a platform's clock may be behind the ledger's.
@@ -25,16 +27,15 @@ pub const CLOCK_MARGIN_MS: u64 = 10 * 60_000;
 /// The name under which a platform reports that it has sent its bills again.
 pub const BILLS: &str = "bills";
 
-/// The longest time for which a program holds back work that would keep lost bills from being paid.
+/// The longest time for which a program delays work that could prevent lost bills from being paid again.
 pub const MAX_WAIT_FOR_BILLS: Duration = Duration::from_millis(DAY_MS);
 
-/// The most institutions that a checklist names.
 const MAX_LATE_INSTITUTIONS: usize = 100;
 
-/// The time before a restore in which the losses of earlier ones are found.
+/// How far back from a restore the losses of earlier restores are looked for.
 const LOSSES_WITHIN_MS: u64 = 45 * DAY_MS;
 
-/// More entries in a row than ever lack a transaction, and fewer than a restore skips.
+/// The smallest gap in log indexes that counts as a loss. Normal gaps are shorter.
 const MIN_LOSS: u64 = 1_000;
 
 /// A part of the log that a restore has lost.
@@ -48,7 +49,7 @@ pub struct Loss {
     resumed_at: Option<Stamp>,
 }
 
-/// A line of a checklist.
+/// A program that must repeat its work after a restore.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Program {
     /// Its province or area.
@@ -66,7 +67,8 @@ pub struct Program {
 pub struct Checklist {
     /// Each program but the platform.
     pub programs: Vec<Program>,
-    /// The first institutions whose sums have not agreed. None is late once the platform has reported.
+    /// The first institutions whose sums do not agree with the platform's yet. Empty once the platform has
+    /// reported.
     pub late_institutions: Vec<Institution>,
     /// True if the province's book has not agreed with the ledger since the last report of a program.
     pub awaits_book: bool,
@@ -115,7 +117,8 @@ impl LastRestore {
         let Some(activation) = activation else { return Vec::new() };
         let mut losses = Vec::new();
         let mut time = activation.at.max(Stamp(self.at.0.saturating_sub(LOSSES_WITHIN_MS)));
-        // A cluster that was running at a time has no index beyond the limit of that time. Its entries lead on to later times.
+        // Find the last entry of the cluster that ran at `time`. Its indexes stay below `limit`, which grows
+        // as `time` advances.
         while let Some(limit) = time.0.checked_mul(MAX_ENTRIES_PER_MS).filter(|limit| *limit <= self.kept) {
             let limit = Position::first_of(limit);
             let Some(last) = state.submissions.numbers_before(limit).next_back() else { break };
@@ -134,7 +137,7 @@ impl LastRestore {
                 losses.push(Loss { indexes, after, resumed_at: Some(time) });
             }
         }
-        // Nobody may have sent anything between two restores.
+        // Two restores with no transaction between them are one loss.
         let last = state.submissions.numbers_before(Position::first_of(self.kept + 1)).next_back();
         let last = last.map_or(self.kept, |last| state.submissions.key(last).index);
         let first = if self.kept - last >= MIN_LOSS { last } else { self.kept } + 1;
@@ -191,8 +194,9 @@ impl LastRestore {
         later.next().map(|(_, submission)| submission.at)
     }
 
-    /// True until an institution's sums agree with the platform's for each lost day, whatever its province has reported. Nobody
-    /// else knows what its till has recorded, and the till would pay lost aid out in cash.
+    /// True until an institution's sums agree with the platform's for each lost day, whatever its province
+    /// has reported. Only the institution knows what its till has recorded, and the till would refund lost
+    /// aid in cash.
     pub fn awaits_sums(&self, state: &State, institution: Institution) -> bool {
         let Some(record) = state.institutions.get(institution) else { return false };
         let withdrawn = reports_of(state, record.area.province()).withdrawn;
@@ -218,7 +222,7 @@ impl LastRestore {
         (first.0..=last.0).any(|day| sums.iter().all(|sums| sums.day.0 != day))
     }
 
-    /// False while the rules take no reports, and for a restore that was old when they began to.
+    /// False below `level::CATCH_UP`, and for a restore that was already old at its activation.
     fn needs_reports(&self, state: &State) -> bool {
         state
             .activation_of(level::CATCH_UP)
@@ -255,7 +259,8 @@ impl LastRestore {
         else {
             return self.lost_after;
         };
-        // A cluster that was running at a time has no index beyond the limit of that time. Its payments lead on to later times.
+        // Find the last payment of the cluster that ran at `time`. Its indexes stay below `limit`, which
+        // grows as `time` advances.
         while let Some(limit) = time.0.checked_mul(MAX_ENTRIES_PER_MS).filter(|limit| *limit < self.kept) {
             match last_payment_until(state, limit) {
                 last if last > time => time = last,
@@ -274,7 +279,7 @@ impl LastRestore {
     }
 }
 
-/// True if a till may have aid on a bill of which the ledger has neither a payment nor a revision.
+/// True if a till may have aid on a bill whose payments and revisions a restore has lost.
 pub fn may_be_lost(
     state: &State,
     restore: Option<LastRestore>,
@@ -303,8 +308,8 @@ pub fn lost_bills(state: &State, institution: Institution) -> impl Iterator<Item
     reported.filter(move |bill| !is_known(state, institution, *bill))
 }
 
-/// The time at which an institution's province has last withdrawn its report. Older files may lack the cancellations that
-/// the report has let pass.
+/// The time at which the institution's province last withdrew its catch-up report. Older files may lack the
+/// cancellations that were let through because of that report.
 pub fn withdrawn_at(state: &State, institution: Institution) -> Option<Stamp> {
     let province = state.institutions.get(institution)?.area.province();
     Some(reports_of(state, province).withdrawn?.at)

@@ -244,7 +244,6 @@ fn owed_by(period: &PeriodRecord, province: Province) -> Sum {
     owes
 }
 
-/// The record of a month that is closed.
 fn closed_period(state: &State, month: Month) -> Option<&PeriodRecord> {
     state.periods.get(month).filter(|period| period.closed.is_some())
 }

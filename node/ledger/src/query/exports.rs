@@ -1,11 +1,11 @@
-//! How current the offices keep their tables (rule `person-export`).
+//! How recent each office's daily exports are (rule `person-export`).
 
 use crate::command::{Caller, ExportTable};
 use crate::stamp::Stamp;
 use crate::state::{ExportRecord, State};
 use alloc::vec::Vec;
 
-/// The tables that are expected every day.
+/// The kinds of export that are expected every day.
 const DAILY_TABLES: [ExportTable; 3] = [ExportTable::Persons, ExportTable::Institutions, ExportTable::Book];
 
 /// A daily export that is watched.
@@ -21,11 +21,11 @@ pub struct LastExport {
     pub awaited_since: Option<Stamp>,
 }
 
-/// The daily exports that are watched: each from an office's first report about its table.
+/// The status of the daily exports. Each is monitored from the office's first report about that table.
 ///
-/// A province's export stands for all its areas, and a pool's for those that were merged into it. A province has the time of
-/// its newest export, by whichever office, but only its own success ends its failure. One with its own book that has exported no
-/// persons is waited for since its changeover.
+/// A province's export counts for all its areas, and a pooling area's for the areas merged into it. A
+/// province shows the newest export by any of its offices, but only its own success clears its failure. If a
+/// province with its own book has never exported its persons, that export is awaited from its changeover.
 pub fn last_exports(state: &State) -> Vec<LastExport> {
     let mut exports = Vec::new();
     for table in DAILY_TABLES {
@@ -57,7 +57,7 @@ pub fn last_exports(state: &State) -> Vec<LastExport> {
     exports
 }
 
-/// A record with the times of another one's success, where those are later.
+/// Returns `record` with the success times of `other`, where those are later.
 fn with_success_of(record: ExportRecord, other: ExportRecord) -> ExportRecord {
     ExportRecord {
         written_at: record.written_at.max(other.written_at),

@@ -35,7 +35,7 @@ pub struct FeedParty {
     pub role: PartyRole,
     /// The person's areas at that moment.
     pub areas: Areas,
-    /// The same without regard to mergers.
+    /// Like `areas`, but ignoring mergers.
     pub offices: Areas,
     /// The relation in which a donor gives.
     pub relation: Option<RelationId>,
@@ -77,7 +77,7 @@ pub struct Posting {
     pub amount: Fen,
     /// The relation whose money moved.
     pub relation: Option<RelationId>,
-    /// True if the account was kept outside the ledger.
+    /// True if the account was externally held.
     pub outside: bool,
 }
 
@@ -88,7 +88,7 @@ pub struct Concerned {
     pub parties: Vec<FeedParty>,
     /// The institution.
     pub institution: Option<Institution>,
-    /// Further ones, such as the areas of a transfer, or the provinces of a clearing line.
+    /// Other parties, such as the areas of a transfer, or the provinces of a clearing line.
     pub others: Vec<Caller>,
     /// True for settings of the scheme, which concern all provinces and areas.
     pub is_setting: bool,
@@ -157,7 +157,8 @@ pub fn concerned(state: &State, context: EventContext, events: &[Event]) -> Opti
 struct Resolver<'a> {
     state: &'a State,
     context: EventContext,
-    /// True if the event belongs to the areas to which its binding has moved the parties, if it has.
+    /// True if the event uses the parties' areas after the transaction, because a binding may have moved
+    /// them.
     follows_move: bool,
     found: Concerned,
 }
@@ -346,12 +347,12 @@ impl<'a> Resolver<'a> {
             | Event::DebtSet { payment, .. } => {
                 self.add_payment(payment)?;
             }
-            // The events before it tell everybody else.
+            // The preceding events notify the other parties.
             Event::BillRevised { .. } => match self.context.caller {
                 Caller::Institution(institution) => self.found.institution = Some(institution),
                 caller => self.found.others.push(caller),
             },
-            // The event before says what was undone. Without one, nothing has happened to anybody else.
+            // The preceding event says what was undone. Without one, only the caller is concerned.
             Event::Reversed { .. } => match (previous, self.context.caller) {
                 (Some(undone), _) => self.found = Concerned { postings: Vec::new(), ..undone.clone() },
                 (None, Caller::Institution(institution)) => self.found.institution = Some(institution),
@@ -468,7 +469,7 @@ impl<'a> Resolver<'a> {
         let state = self.state;
         let position = self.context.position;
         let owner = state.person_before(person, position.next())?;
-        // An undone join takes records away, whose books have the id, too.
+        // Include the records that an undone join separates, because their books have the id too.
         let records = [position.next(), position].into_iter().flat_map(|at| state.records_before(owner, at));
         for area in records.flat_map(|record| state.account_areas_until(record, position)) {
             let mut versions = state.provinces.get(area.province())?.keeping.iter().flatten();
@@ -543,7 +544,6 @@ impl<'a> Resolver<'a> {
         self.post_in(party, party.areas.account, kind, amount);
     }
 
-    /// Posts to an account whose area a record has kept.
     fn post_in(&mut self, party: FeedParty, area: Area, kind: PostingKind, amount: Fen) {
         if !amount.is_zero() {
             let FeedParty { person, relation, .. } = party;

@@ -69,7 +69,7 @@ pub struct Movement {
     pub invoice: Option<Invoice>,
     /// Relations that were skipped in this payment while something was left to pay.
     pub skipped: Option<Box<[Skipped]>>,
-    /// The case number, if the payee's agency has made this refund, or undoes its own.
+    /// The case number, if this row is a recovery by the payee's agency, or undoes one.
     pub file: Option<FileNumber>,
 }
 
@@ -141,7 +141,8 @@ pub fn page(
     )
 }
 
-/// The same for any choice among the rows of the selected records, which may include those inside one area.
+/// Like `page`, for the rows of the selected records that `is_wanted` accepts. They may include movements
+/// within one area.
 pub fn page_of(
     state: &State,
     month: Month,
@@ -194,7 +195,8 @@ pub fn page_of(
             return MovementPage { rows, next: last };
         }
         let mut collector = MovementCollector { state, position, at: Stamp(0), rows: Vec::new() };
-        // A payer may be a party to the new payment alone. The rows of the refund still come first in its numbers.
+        // Add a revision's refund even if only its new payment was selected, so that line numbers do not
+        // vary.
         if let ([Source::Payment(record), ..], Selection::Areas(_)) = (&sources[..], selection)
             && record.bill().is_some()
             && let Some(refund) = state.refunds.get(RefundId(position))
@@ -274,10 +276,10 @@ struct MovementCollector<'a> {
 }
 
 impl MovementCollector<'_> {
-    /// The rows with their numbers. Local ones come last, so that the others have the same numbers without them.
+    /// Numbers the rows. Local rows come last, so that leaving them out does not change the others' numbers.
     fn numbered(mut self) -> impl Iterator<Item = Movement> {
         self.rows.sort_by_key(Movement::is_local);
-        // There are at most three for each leg, or one for each area and use.
+        // The numbers fit: there are at most three rows for each leg, or one for each area and use.
         self.rows.into_iter().zip(0..).map(|(row, line)| Movement { line, ..row })
     }
 

@@ -140,11 +140,11 @@ pub struct ReconcileRow {
     pub invoice: Option<Invoice>,
     /// Relations that were skipped in this payment while something was left to pay.
     pub skipped: Option<Box<[Skipped]>>,
-    /// The case number, if the payee's agency has made this refund, or undoes its own.
+    /// The case number, if this row is a recovery by the payee's agency, or undoes one.
     pub file: Option<FileNumber>,
     /// The insured person of a premium.
     pub insured: Option<Person>,
-    /// What relatives are paying of the bill now.
+    /// The bill's current aid, after all refunds.
     pub standing_aid: Fen,
 }
 
@@ -262,7 +262,6 @@ fn is_payee(state: &State, reconciler: Reconciler, record: &PaymentRecord, at: S
     }
 }
 
-/// The row of a payment.
 fn payment_row(state: &State, position: Position, payment: PaymentNo) -> ReconcileRow {
     let record = &state.payments[payment];
     let parts = Parts {

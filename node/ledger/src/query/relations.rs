@@ -1,4 +1,4 @@
-//! The relations of a person, which may be too many for one answer, and where the money of one is.
+//! Lists a person's relations in pages, and breaks down the money of a relation.
 
 use super::history;
 use crate::money::{Fen, Sum};
@@ -6,7 +6,6 @@ use crate::rules::delayed_return::end_of_next_month;
 use crate::stamp::Stamp;
 use crate::state::{PersonNo, RecordNo, RelationNo, State};
 
-/// The most ended relations of a donor that are examined for a late return.
 const MAX_ENDS_EXAMINED: usize = 256;
 
 /// The money of a relation. `granted` is the sum of the other amounts (rule `quota-money`).
@@ -14,7 +13,7 @@ const MAX_ENDS_EXAMINED: usize = 256;
 pub struct Money {
     /// All quota that was ever given. For direct aid, it is what is paid or held.
     pub granted: Sum,
-    /// What it pays of bills, less refunds and recoveries.
+    /// The money paid for bills, less refunds and recoveries.
     pub paid: Sum,
     /// What the donor has back.
     pub returned: Sum,
@@ -22,14 +21,14 @@ pub struct Money {
     pub unused: Fen,
     /// What is held for authorised spending.
     pub held: Fen,
-    /// What has left the quota, and is retained or returns late.
+    /// Former quota that is retained, or whose return is delayed.
     pub frozen: Sum,
     /// The moment from which all of that is free.
     pub frozen_until: Option<Stamp>,
 }
 
-/// Says where the money of a relation is. This reads the donor's payments since it began, because refunds and undoings outside
-/// the quota leave its figures as they were.
+/// Breaks down the money of a relation. It reads the donor's payments since the relation began, because
+/// refunds and undoings that bypass the quota do not update the relation's record.
 pub fn money(state: &State, relation: RelationNo) -> Money {
     let record = &state.relations[relation];
     let began = state.relations.key(relation).0;

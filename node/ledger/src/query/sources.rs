@@ -13,7 +13,6 @@ use crate::state::{Payee, PaymentNo, PersonNo, RelationNo, RelationState, Shortf
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
-/// The most proposals, and the most ended relations, that are looked at for one payment.
 const MAX_RELATIONS_EXAMINED: usize = 32;
 
 /// The reason why a source pays nothing, or no more.
@@ -44,7 +43,7 @@ pub struct Source {
     pub obstacle: Option<Obstacle>,
 }
 
-/// The money that would pay a bill which is larger than all of it.
+/// The most that all sources would pay for one bill.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Spendable {
     /// The area in which the bill would be paid.
@@ -58,8 +57,8 @@ pub struct Spendable {
 }
 
 /// The money that would pay a person's bill at an institution, or at any open one in the person's own area.
-/// The state must be that of a [`with_dry_run`](crate::with_dry_run), because quotas expire and limits begin anew while
-/// nothing is decided.
+/// Call it within [`with_dry_run`](crate::with_dry_run), which advances ledger time, because quotas expire
+/// and limits reset even while nothing is decided.
 pub fn spendable(state: &State, person: PersonNo, institution: Option<Institution>) -> Spendable {
     let payee = institution.and_then(|institution| state.institutions.get(institution));
     let area = payee.map_or(state.home_area(person), |payee| state.effective_area(payee.area));
@@ -137,9 +136,9 @@ fn source_in_plan(state: &State, plan: &Plan, relation: Option<RelationNo>) -> S
 /// A relation, or none for the own account, with the reason why it has paid no more.
 pub type Reason = (Option<RelationNo>, Obstacle);
 
-/// The reasons why a payment has left cash: first that of the own account, and then one for each relative.
-/// The payment's record has those of the rules. The others follow from the relations that the beneficiary
-/// had.
+/// The reasons why a payment has left a part to pay in cash: first for the own account, then one for each
+/// relative. The payment's record stores the reasons that rules gave. The rest are derived from the
+/// beneficiary's relations at the time.
 pub fn obstacles(state: &State, payment: PaymentNo) -> Vec<Reason> {
     let record = &state.payments[payment];
     if record.cash.is_zero() {
@@ -154,14 +153,14 @@ pub fn obstacles(state: &State, payment: PaymentNo) -> Vec<Reason> {
     });
     let named = skipped(state, record.skipped.as_deref().unwrap_or_default()).chain(drained);
     let mut others = other_relations(state, record.beneficiary, state.payments.key(payment).0);
-    // The donor who pays a premium asks no other quota, so nothing is known about these.
+    // A premium that a donor pays uses no other quota, so nothing is known about the other quotas.
     if matches!(record.payee, Payee::Premium(..)) && record.legs.len() == 1 {
         others.retain(|(relation, _)| state.relations[*relation].limit.is_zero());
     }
     one_for_each_donor(state, record.own_skipped, named.chain(others))
 }
 
-/// The same for a revision that has moved no money.
+/// Like `obstacles`, for a revision that has moved no money.
 pub(super) fn obstacles_of_revision(state: &State, shortfall: &Shortfall) -> Vec<Reason> {
     let others = other_relations(state, shortfall.beneficiary, shortfall.position);
     one_for_each_donor(state, None, skipped(state, &shortfall.skipped).chain(others))

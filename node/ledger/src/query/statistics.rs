@@ -18,7 +18,7 @@ pub fn report(state: &State, until: Month) -> Report {
     Report { lacks_direct_aid_of: provinces_with_book(state, until), ..Report::of(until, tallies) }
 }
 
-/// The provinces that have kept their accounts outside at some moment from January until this month.
+/// The provinces whose accounts were externally held at any time from January until this month.
 fn provinces_with_book(state: &State, until: Month) -> Vec<Province> {
     let start = Month { month: 1, ..until }.start();
     let period = start..until.next().start().min(state.time().plus_ms(1));
@@ -29,7 +29,6 @@ fn provinces_with_book(state: &State, until: Month) -> Vec<Province> {
     outside.map(|(province, _)| *province).collect()
 }
 
-/// The number of provinces in each ranking.
 const RANKING_LENGTH: usize = 5;
 
 /// 万, ten thousand.
@@ -38,13 +37,12 @@ const WAN: i128 = 10_000;
 /// 亿, a hundred million.
 const YI: i128 = 100_000_000;
 
-/// Fen of one yuan.
 const FEN_PER_YUAN: i128 = 100;
 
 /// A count and an amount, net of refunds. Both may be negative.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Figure {
-    /// 人次.
+    /// The number of payments (人次).
     pub count: i128,
     /// The amount, in fen.
     pub fen: i128,
@@ -65,19 +63,19 @@ pub struct ReportLine {
 pub struct Report {
     /// The last month.
     pub until: Month,
-    /// 总计.
+    /// The total (总计).
     pub total: ReportLine,
-    /// 同一统筹区内.
+    /// Within one area (同一统筹区内).
     pub same_area: ReportLine,
-    /// 省内跨统筹区.
+    /// Across areas of a province (省内跨统筹区).
     pub in_province: ReportLine,
-    /// 跨省.
+    /// Between provinces (跨省).
     pub cross_province: ReportLine,
-    /// 定点医疗机构.
+    /// Medical institutions (定点医疗机构).
     pub institution: ReportLine,
-    /// 定点零售药店.
+    /// Pharmacies (定点零售药店).
     pub pharmacy: ReportLine,
-    /// 居民医保等个人缴费, which are 390 and 410 (rule `report-lines`).
+    /// Premiums 390 and 410 (居民医保等个人缴费, rule `report-lines`).
     pub premium: ReportLine,
     /// Unknown kinds of service.
     pub other: ReportLine,
@@ -89,7 +87,7 @@ pub struct Report {
     pub top_by_count: Vec<Province>,
     /// The five provinces with the largest amounts.
     pub top_by_amount: Vec<Province>,
-    /// The provinces that have kept their accounts outside during these months. The report lacks their direct
+    /// The provinces whose accounts were externally held during these months. The report lacks their direct
     /// aid of that time (rule `outside-direct-aid`).
     pub lacks_direct_aid_of: Vec<Province>,
 }
@@ -183,22 +181,22 @@ impl Report {
 }
 
 impl Figure {
-    /// The 人次 in 亿.
+    /// The count in 100 millions (亿).
     pub fn count_in_yi(&self) -> Hundredths {
         Hundredths::of(self.count, YI)
     }
 
-    /// The 人次 in 万.
+    /// The count in 10,000s (万).
     pub fn count_in_wan(&self) -> Hundredths {
         Hundredths::of(self.count, WAN)
     }
 
-    /// The amount in 亿元.
+    /// The amount in 100 million yuan (亿元).
     pub fn amount_in_yi(&self) -> Hundredths {
         Hundredths::of(self.fen, YI * FEN_PER_YUAN)
     }
 
-    /// The amount in 万元.
+    /// The amount in 10,000 yuan (万元).
     pub fn amount_in_wan(&self) -> Hundredths {
         Hundredths::of(self.fen, WAN * FEN_PER_YUAN)
     }

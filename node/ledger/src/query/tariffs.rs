@@ -4,8 +4,8 @@ use crate::command::{Premium, Tariff};
 use crate::id::{Area, Province};
 use crate::state::State;
 
-/// The areas of a province and the years, of this one and the next, whose resident premium has no amount. A tariff
-/// that begins later counts as set.
+/// The pairs of area and year (this year and the next) for which a province has no resident tariff with an
+/// amount. A tariff that begins later counts as set.
 pub fn missing(state: &State, province: Province) -> impl Iterator<Item = (Area, u16)> {
     let year = state.time().day().month().year;
     let areas = state.areas.iter().map(|(area, _)| *area);

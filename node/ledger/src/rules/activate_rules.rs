@@ -1,7 +1,7 @@
 //! A newer rule level is put into force, once the programs of all nodes know it.
 //!
-//! A new program decides by the old rules at first. After the last node has been upgraded, this verb changes
-//! the rules at the same log index on all nodes. [`crate::level`] lists what each level brings.
+//! A new program decides by the old rules at first. After the last node has been upgraded, this transaction
+//! changes the rules at the same log index on all nodes. [`crate::level`] lists what each level brings.
 
 use super::{RuleResult, TransactionType, done};
 use crate::command::Caller;

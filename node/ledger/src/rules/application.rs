@@ -1,11 +1,11 @@
-//! Applications (共济申请): requests for quota that wait for a province which keeps the account outside (rule
-//! `outside-application`).
+//! Applications (共济申请): requests for quota from an externally held account, which wait for the province's
+//! answer (rule `outside-application`).
 //!
 //! An application ends exactly once: it is funded, it is declined, or it lapses. The province relies on that,
 //! because the final event tells it whether the money stays frozen in its book.
 //!
-//! This file has no verb. `SetQuota` creates an application. `FundApplication` and `DeclineApplication`
-//! answer it. It lapses in a `Tick`, or when `release` ends its relation.
+//! This file defines no transaction type. `SetQuota` creates an application. `FundApplication` and
+//! `DeclineApplication` answer it. It lapses in a `Tick`, or when `release` ends its relation.
 
 use super::{RuleResult, ensure, keeps_donor_account};
 use crate::command::{Caller, Expiry};

@@ -1,8 +1,8 @@
 //! Books the entries of an account that are recorded one by one: debits, fundings, and credits with a
 //! reference (rule `account-reference`).
 //!
-//! This file has no verb. `BookCredit`, `CreditAccount`, `DebitAccount`, `FundApplication` and `FundQuota`
-//! share it. `EnrolPerson` and `SendTransfer` use it to leave money with a province.
+//! This file defines no transaction type. `BookCredit`, `CreditAccount`, `DebitAccount`, `FundApplication`
+//! and `FundQuota` share it. `EnrolPerson` and `SendTransfer` use it to return money to a province's book.
 
 use crate::command::DebitReason;
 use crate::decision::{Event, Refusal};
@@ -89,7 +89,8 @@ pub(super) fn store(
     state.bookings_by_person.add((person, Reverse(booking)));
 }
 
-/// Credits money that the province has frozen. The caller must freeze it in the same transaction.
+/// Credits money that the province has frozen in its book. The calling rule must reserve it in the same
+/// transaction.
 pub(super) fn fund(state: &mut State, donor: PersonNo, amount: Fen, reference: Reference) {
     let account = state.persons[donor].account_mut();
     account.credited = account
@@ -116,8 +117,9 @@ pub(super) fn debit(
     Event::AccountDebited { person: state.current_id(person), area, amount, reason, reference, available }
 }
 
-/// Returns the available money to the province's book, before the account leaves an area that keeps it
-/// outside. That book still has the money frozen, so it must not reach another one (rule `outside-leaving`).
+/// Returns the available money of an externally held account to the province's book, before the account
+/// leaves its area. That book still has the money frozen, so it must not reach another book (rule
+/// `outside-leaving`).
 pub(super) fn return_to_province(state: &mut State, person: PersonNo) -> Option<Event> {
     let available = state.persons[person].account?.available;
     let must_return = state.is_externally_held(person) && !available.is_zero();

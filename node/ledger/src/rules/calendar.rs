@@ -1,7 +1,7 @@
-//! Working days: Monday to Friday, except for the holidays and extra working days that the nation
-//! publishes.
+//! Working days: Monday to Friday, except for the holidays and extra working days that the national agency
+//! publishes with `SetCalendar`.
 //!
-//! This file has no verb. Only `AcceptTransfer` uses it. The verb that publishes the days is `SetCalendar`.
+//! This file defines no transaction type. Only `AcceptTransfer` uses it.
 
 use crate::limits::WORKING_DAY_SEARCH_DAYS;
 use crate::stamp::Day;

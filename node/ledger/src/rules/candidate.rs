@@ -1,7 +1,8 @@
-//! A party to a relation that is about to begin. The request may enrol the party, or move it to the insurance that it
-//! names (rule `relation-enrolment`). All checks come before that, so they see the record as it will be.
+//! A party to a relation that is about to begin. The request may enrol the party, or move the party to the
+//! insurance that it names (rule `relation-enrolment`). All checks run before that, so they use a preview of
+//! the resulting record.
 //!
-//! This file has no verb. `ProposeRelation`, `AcceptRelation` and `ImportRelation` share it.
+//! This file defines no transaction type. `ProposeRelation`, `AcceptRelation` and `ImportRelation` share it.
 
 use super::insurer::{has_relation, may_replace};
 use super::{EnrolPerson, RuleResult, ensure, release};
@@ -37,7 +38,7 @@ impl<'a> Candidate<'a> {
         named: Option<Enrolment>,
     ) -> RuleResult<Candidate<'a>> {
         let known = state.find_person(id);
-        // At a counter, a clerk types the insurance. The app takes it from the national register.
+        // Only the app may move a person: its data is from the national register, not typed.
         let moves = |person: PersonNo| {
             state.rule_level() >= level::INSURER_TABLE
                 && matches!(caller, Caller::Person(_))
@@ -65,7 +66,8 @@ impl<'a> Candidate<'a> {
             suspensions
                 .account
                 .take_if(|_| record.paying_area().province() != present.paying_area().province());
-            // This record has no moves, so only its time keeps a suspension from counting as a keeper's.
+            // This preview has no moves, so only a late time keeps the suspension from counting as the
+            // account's.
             if state.rule_level() >= level::SUSPENSIONS_KEEP_KIND {
                 suspensions.person.iter_mut().for_each(|suspension| suspension.since = Stamp(u64::MAX));
             }
@@ -86,7 +88,7 @@ pub(super) fn enrol_provisionally(
     let &EnrolPerson { person, insurance, area, .. } = enrolment;
     let position = state.position;
     if let Some(known) = state.find_person(person) {
-        // The move of the other party may have released a hold of both, so the first check's result is not kept.
+        // Check again, because moving the other party may have released a hold that involves both.
         let replacement = enrolment.check(state, caller, known);
         events.extend(enrolment.replace(
             state,

@@ -1,10 +1,10 @@
-//! The work that follows when a province begins to keep its accounts outside: its direct aid ends (rule
-//! `outside-direct-aid`).
+//! Ends a province's direct aid when its accounts become externally held (rule `outside-direct-aid`).
 //!
-//! No index has the relations of direct aid, so ticks examine all relations in steps. A relation that they
-//! have not reached pays nothing, and gives way to a new one at once.
+//! No index lists the relations of direct aid, so ticks examine all relations in steps. A relation that they
+//! have not reached yet pays nothing, and a new relation can replace it at once.
 //!
-//! This file has no verb. `Tick` takes the steps. `ProposeRelation` and `ImportRelation` replace a relation.
+//! This file defines no transaction type. `Tick` takes the steps. `ProposeRelation` and `ImportRelation`
+//! replace a relation.
 
 use super::release;
 use crate::decision::{Events, ReleaseCause};
@@ -26,7 +26,7 @@ pub(super) fn is_sweep_due(state: &State, now: Stamp) -> bool {
     unswept_provinces(state, now).next().is_some()
 }
 
-/// True for direct aid, active or proposed, whose donor's account is kept outside.
+/// True for direct aid, active or proposed, whose donor's account is externally held.
 pub(super) fn has_ended(state: &State, relation: RelationNo) -> bool {
     let record = &state.relations[relation];
     state.rule_level() >= level::CHANGEOVER_ENDS_DIRECT_AID
@@ -67,8 +67,8 @@ pub(super) fn note_direct_aid(state: &mut State, donor: PersonNo) {
     }
 }
 
-/// The provinces that keep their accounts outside and may have direct aid left, each with the number of
-/// relations that were examined for it.
+/// The provinces with externally held accounts that may have direct aid left, each with the number of
+/// relations examined for it so far.
 fn unswept_provinces(state: &State, now: Stamp) -> impl Iterator<Item = (Province, u64)> {
     let is_in_force = state.rule_level() >= level::CHANGEOVER_ENDS_DIRECT_AID;
     let affected = state.provinces.iter().filter(move |(_, record)| {

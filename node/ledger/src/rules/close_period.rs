@@ -184,7 +184,7 @@ fn total_and_advance_lines(
     is_last_step
 }
 
-/// The sums of a province's debts across its border.
+/// A province's debts to and from other provinces.
 struct ProvinceTotals<'a> {
     payable: &'a mut Sum,
     receivable: &'a mut Sum,

@@ -12,9 +12,9 @@ use crate::stamp::Month;
 use crate::state::State;
 use serde::{Deserialize, Serialize};
 
-/// Recalls the payment that the payer's province has asked for, so that the amount is outstanding again. The
-/// money that reached the payee is recalled first. If that is not enough, the fund advances again what had
-/// refilled it (rule `correction-clearing`).
+/// Takes back the payment that the payer's province has asked to recall, so that the amount is outstanding
+/// again. The money that reached the payee is recalled first. Any rest had repaid an advance, which the
+/// prepayment fund makes again (rule `correction-clearing`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ConfirmRecall {
     /// The month.

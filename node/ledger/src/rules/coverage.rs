@@ -1,9 +1,9 @@
-//! The mark of an account whose quotas the province's book does not cover (rule `outside-coverage`). It is the
-//! word of one province, so it ends when the account leaves that province. An event says so, because the
-//! province keeps its own copy of the mark.
+//! The `uncovered` mark of an account, which says that the province's book has not frozen the money of its
+//! quotas (rule `outside-coverage`). It applies to one province, so it ends when the account leaves that
+//! province. An event reports this, because the province keeps its own copy of the mark.
 //!
-//! This file has no verb. `SetCoverage` sets the mark. `EnrolPerson`, `ReceiveTransfer` and `ReplaceId` move
-//! accounts, and take these steps afterwards.
+//! This file defines no transaction type. `SetCoverage` sets the mark. `EnrolPerson`, `ReceiveTransfer` and
+//! `ReplaceId` call these functions after moving an account.
 
 use crate::decision::Event;
 use crate::id::Area;
@@ -18,8 +18,8 @@ pub(super) fn end_after_move(state: &mut State, person: PersonNo, left: Area) ->
     Some(end(state, person, left))
 }
 
-/// Passes the mark of a record on to the one to which it was joined, if one province keeps both accounts.
-/// Otherwise it ends.
+/// Moves the mark from an absorbed record to the record that it was joined to, if one province keeps both
+/// accounts. Otherwise the mark ends.
 pub(super) fn pass_on(state: &mut State, absorbed: PersonNo) -> Option<Event> {
     let since = state.persons[absorbed].life().uncovered?;
     let area = state.persons[absorbed].paying_area();

@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 /// a transfer is under way, it is added to the balance in transit.
 ///
 /// Deprecated: use [`BookCredit`](super::BookCredit), whose reference keeps a credit from being booked twice.
-/// This verb keeps working.
+/// This transaction type keeps working.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CreditAccount {
     /// The account's owner.
@@ -41,8 +41,8 @@ impl TransactionType for CreditAccount {
     }
 }
 
-/// Checks a credit and carries it out. An account that is kept outside gets money by funding only
-/// (rule `outside-money-in`).
+/// Checks a credit and carries it out. An externally held account gets money only by funding (rule
+/// `outside-money-in`).
 pub(super) fn credit(
     state: &mut State,
     id: Person,

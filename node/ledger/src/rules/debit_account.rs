@@ -60,8 +60,8 @@ impl TransactionType for DebitAccount {
     }
 }
 
-/// True if the province of the account has ever changed over to its own book. Its bridge returns money there after a
-/// hand-back, too. Below `level::RETURN_NEEDS_BOOK`, a changeover in the future counts.
+/// True if the account's province has ever changed over to its own book. Its bridge returns money there even
+/// after going back to the ledger. Below `level::RETURN_NEEDS_BOOK`, a future changeover counts.
 fn has_own_book(state: &State, person: PersonNo) -> bool {
     let province = state.provinces.get(state.account_area(person).province());
     let counts = |from| from <= state.now || state.rule_level() < level::RETURN_NEEDS_BOOK;

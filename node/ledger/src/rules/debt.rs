@@ -1,6 +1,8 @@
-//! Keeps an area's debt for withdrawn recoveries in step with its bill (rule `correction-withdrawal`).
+//! Keeps an area's debt to an institution for withdrawn recoveries consistent with the bill (rule
+//! `correction-withdrawal`).
 //!
-//! This file has no verb. `WithdrawRecovery` begins a debt, `Refund` lowers it, and [`follow`] comes after every transaction.
+//! This file defines no transaction type. `WithdrawRecovery` creates a debt, `Refund` lowers it, and
+//! [`follow`] runs after every transaction.
 
 use super::Call;
 use crate::command::Caller;
@@ -54,7 +56,8 @@ pub(super) fn add(state: &mut State, payment: PaymentNo, recovery: RefundNo, fil
     set_within_revision(state, payment, DebtRecord { withdrawn, aid, file, ..debt });
 }
 
-/// Stores a debt. If the bill has revisions, it is at most what the bill states, less what donors pay and the recoveries that stand.
+/// Stores a debt. If the bill has revisions, caps the debt at the amount that the bill states, less the
+/// donors' aid and the recoveries still in force.
 fn set_within_revision(state: &mut State, payment: PaymentNo, debt: DebtRecord) {
     state.debts.set(payment, debt);
     if let Some(revision) = state.revision_of(payment) {
@@ -64,7 +67,7 @@ fn set_within_revision(state: &mut State, payment: PaymentNo, debt: DebtRecord) 
     }
 }
 
-/// Takes a part of an institution's refund from the debt, and returns what is left of that.
+/// Lowers the debt by a part of an institution's refund, and returns the remaining debt.
 pub(super) fn refund(state: &mut State, payment: PaymentNo, amount: Fen) -> Fen {
     if let Some(mut debt) = state.debts.get(payment).copied() {
         debt.waived = debt.waived.checked_add(amount).expect("no more than was withdrawn");
@@ -73,7 +76,8 @@ pub(super) fn refund(state: &mut State, payment: PaymentNo, amount: Fen) -> Fen 
     update(state, payment)
 }
 
-/// Lets a new revision state the whole bill again. The debt goes on with the payment that has replaced the `former` one.
+/// Recomputes the debt after a new revision, and moves it from the `former` payment to the `last` one, which
+/// has replaced it.
 pub(super) fn revise(state: &mut State, former: PaymentNo, last: PaymentNo) {
     let Some(debt) = state.debts.get(former).copied() else { return };
     state.debts.remove(former);

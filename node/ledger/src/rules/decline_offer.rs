@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 /// The beneficiary declines an offer, or the donor withdraws it.
 ///
 /// Deprecated: only the policy of the pilot of 2024 has offers. Under later policies,
-/// [`SetQuota`](super::SetQuota) gives the quota at once. This verb keeps working.
+/// [`SetQuota`](super::SetQuota) gives the quota at once. This transaction type keeps working.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeclineOffer {
     /// The offer.

@@ -1,8 +1,8 @@
 //! Delayed returns. In some areas, the unused quota of an ended relation returns to the donor at the end of
 //! the next month (rule `quota-late-return`). It stays frozen until then, and belongs to no quota.
 //!
-//! This file has no verb. `release` delays a return, and `Tick` carries it out. `MoveWithinProvince`
-//! returns the money early.
+//! This file defines no transaction type. `release` delays a return, and `Tick` carries it out.
+//! `MoveWithinProvince` returns the money early.
 
 use crate::decision::{Event, Events};
 use crate::money::Fen;
@@ -32,7 +32,7 @@ pub(super) fn return_delayed(state: &mut State, returns: Stamp, donor: PersonNo,
 
 /// Returns all delayed money of a donor now, because the insurance ends, moves or changes.
 pub(super) fn return_all_delayed(state: &mut State, donor: PersonNo, events: &mut Events) {
-    // There are two times, or a few more after ledger time was set back.
+    // There are two return times, or a few more after ledger time was set back.
     let mut from = Stamp(0);
     loop {
         let next = state.returns.range((from, RecordNo::MIN)..).next().map(|((returns, _), _)| *returns);
@@ -42,8 +42,8 @@ pub(super) fn return_all_delayed(state: &mut State, donor: PersonNo, events: &mu
     }
 }
 
-/// The delayed returns that are due later than a return that was delayed now. There are some after ledger
-/// time was set back.
+/// The delayed returns that are due after the end of the next month. They exist only after ledger time was
+/// set back.
 pub(super) fn returns_beyond_delay(state: &State, now: Stamp) -> impl Iterator<Item = (Stamp, PersonNo)> {
     let latest = end_of_next_month(now.month());
     state.returns.range((latest.plus_ms(1), RecordNo::MIN)..).map(|(key, _)| *key)

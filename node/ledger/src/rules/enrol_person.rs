@@ -87,11 +87,10 @@ impl Replacement {
 }
 
 impl EnrolPerson {
-    /// Enrols a known person.
     fn enrol_again(&self, state: &mut State, caller: &Caller, number: PersonNo) -> RuleResult {
         let &EnrolPerson { person, insurance, area, retired } = self;
         let record = &state.persons[number];
-        // Only the insurer and the nation can name the present area.
+        // Only the insurer and the national agency can name the present area.
         if record.is_provisional() && record.insurance == insurance && state.offices(number).insurance == area
         {
             state.persons[number].confirm_enrolment();
@@ -130,7 +129,8 @@ impl EnrolPerson {
         } else {
             self.effects_of_change(state, record, areas)
         };
-        // Money of an account that is kept outside stays in that book (rules `person-enrolment` and `outside-leaving`).
+        // The money of an externally held account stays in the province's book (rules `person-enrolment` and
+        // `outside-leaving`).
         let may_leave_money = || state.is_externally_held(number) && release::all_end_at_once(state, number);
         if effects.leaves_money && !may_leave_money() {
             ensure(may_keep_account_elsewhere(state, record, areas), Refusal::TransferNeeded)?;
@@ -183,7 +183,7 @@ impl EnrolPerson {
         events
     }
 
-    /// The effects of a new insurance after one that an agency has enrolled.
+    /// The effects of replacing a confirmed (not provisional) insurance.
     fn effects_of_change(&self, state: &State, current: &PersonRecord, areas: Areas) -> Effects {
         let kind_ends_relations = match (current.insurance, self.insurance) {
             (Insurance::Employee, Insurance::Resident) => true,

@@ -10,8 +10,8 @@ use crate::limits::MAX_IDS;
 use crate::state::{LostId, State};
 use serde::{Deserialize, Serialize};
 
-/// Takes an id from the person to whom it leads. Everything stays with that person, and somebody else can be
-/// enrolled under the id (rule `correction-wrong-id`).
+/// Takes a wrongly assigned id away from the person who has it. All records stay with that person, and
+/// somebody else can be enrolled under the id (rule `correction-wrong-id`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FreeId {
     /// The wrong id.
@@ -59,7 +59,7 @@ impl TransactionType for FreeId {
         let lost = LostId { position: state.position, id, join_undone: false };
         state.persons[person].change_id_history(|history| history.lost.push(lost));
         state.corrected_persons.add(person);
-        // The end of a coverage mark is a consequence, and stays last.
+        // A `CoverageSet` event is only a consequence, so it stays last.
         let place = events.iter().take_while(|event| !matches!(event, Event::CoverageSet { .. })).count();
         events.insert(place, Event::IdFreed { person: new_id, id, file });
         Ok(events)

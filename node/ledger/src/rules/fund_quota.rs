@@ -23,7 +23,7 @@ pub struct FundQuota {
     pub amount: Fen,
     /// The name of the freeze in the province's book. It is used once in an area.
     pub reference: Reference,
-    /// The change to the quota's expiry. Quota of the first wallet changes none.
+    /// The change to the quota's expiry. Ignored for `imported` quota.
     pub expiry: Expiry,
     /// True for quota of the first wallet. Then the conditions are those of
     /// [`ImportQuota`](super::ImportQuota).
@@ -68,7 +68,7 @@ impl TransactionType for FundQuota {
     }
 }
 
-/// Credits the money of a quota. The caller freezes it.
+/// Credits the money for a quota. The calling rule then freezes it.
 pub(super) fn fund(
     state: &mut State,
     application: Option<ApplicationId>,

@@ -1,7 +1,7 @@
 //! Computes the hint that comes with a refusal: the nearest request that would have been accepted, or the
 //! records that prevent this one.
 //!
-//! This file has no verb. It runs after a verb was refused, and serves all verbs.
+//! This file defines no transaction type. It runs after a transaction of any type was refused.
 
 use super::candidate::Candidate;
 use super::{
@@ -180,7 +180,7 @@ fn unknown_party(state: &State, call: &Call) -> Option<UnknownParty> {
     }
 }
 
-/// The person whose retained money keeps a call waiting.
+/// The person whose retained money has caused a `MoneyRetained` refusal.
 fn retaining_person(state: &State, caller: &Caller, call: &Call) -> Option<PersonNo> {
     match call {
         Call::SendTransfer(transfer) => Some(state.cases.get(transfer.case)?.person),
@@ -197,7 +197,6 @@ fn retaining_person(state: &State, caller: &Caller, call: &Call) -> Option<Perso
     }
 }
 
-/// The booking that has already used the reference of a call.
 fn used_reference_hint(state: &State, call: &Call) -> Option<Hint> {
     let donor_of = |relation| state.relations[relation].donor;
     let (person, reference) = match *call {
@@ -216,7 +215,6 @@ fn used_reference_hint(state: &State, call: &Call) -> Option<Hint> {
     Some(Hint::Earlier(vec![booking::find_by_reference(state, person, reference)?]))
 }
 
-/// The largest amount that a correction can take back.
 fn largest_correction(state: &State, call: &Call) -> Option<Fen> {
     Some(match call {
         Call::ReturnPayout(request) => state.persons[state.find_person(request.person)?].account?.paid_out,
@@ -251,7 +249,6 @@ fn frozen_hint(state: &State, donor: PersonNo) -> Option<Hint> {
     Some(Hint::Frozen(state.persons[donor].removable_balance(state.now), holding))
 }
 
-/// The largest amount that can be added to a quota now.
 fn largest_raise(state: &State, relation: RelationId) -> Option<Fen> {
     let donor = &state.persons[state.relations.get(relation)?.donor];
     let account = donor.account?;

@@ -1,8 +1,9 @@
 //! Resolves holds. A confirmation pays the first parts of a hold and releases the rest. A void or a timeout
 //! releases all of it.
 //!
-//! This file has no verb. `ConfirmSpend`, `VoidSpend`, `Reverse` and `Tick` resolve holds with it.
-//! `ApplyTransfer`, `EnrolPerson`, `MoveWithinProvince` and `ReplaceId` use it to check that none is open.
+//! This file defines no transaction type. `ConfirmSpend`, `VoidSpend`, `Reverse` and `Tick` resolve holds
+//! with it. `ApplyTransfer`, `EnrolPerson`, `MoveWithinProvince` and `ReplaceId` use it to check that none is
+//! open.
 
 use super::{RuleResult, ensure, pay};
 use crate::decision::{Event, Events, LegPaid, LegRefunded, Legs, Refusal};
@@ -162,7 +163,6 @@ fn resolve_leg(state: &mut State, hold: &HoldRecord, leg: &HeldLeg, amount: Fen)
     ResolvedLeg { area, unused, freed, to_quota }
 }
 
-/// Subtracts a part from the total that contains it.
 fn less(total: Fen, part: Fen) -> Fen {
     total.checked_sub(part).expect("a part never exceeds its total")
 }

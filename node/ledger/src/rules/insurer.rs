@@ -1,8 +1,8 @@
-//! Who may give a person another insurance, from [`level::INSURER_TABLE`] on (rule
-//! `person-insurer`), and the order of insurances (rule `person-order`).
+//! Who may replace a person's insurance, from [`level::INSURER_TABLE`] on (rule `person-insurer`), and how
+//! insurances rank (rule `person-order`).
 //!
-//! This file has no verb. `EnrolPerson` and `ProposeRelation` consult the table, and the rule book prints it. The
-//! loader of exports uses the order.
+//! This file defines no transaction type. `EnrolPerson` and `ProposeRelation` consult the table of rights,
+//! and the rule book prints it. The loader of exports uses the ranking.
 
 use super::{insures_now, release};
 use crate::command::{Caller, Enrolment, Insurance, InsuranceStatus};
@@ -39,21 +39,21 @@ impl Rank {
     }
 }
 
-/// What the order needs to know of the insurance that a person has.
+/// The facts about a person's current insurance that its ranking depends on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Present {
     /// Its kind.
     pub insurance: Insurance,
     /// Its status.
     pub status: InsuranceStatus,
-    /// True if the person gives in a relation or a proposal.
+    /// True if the person is the donor of a relation or a proposal.
     pub is_donor: bool,
     /// True if a stop or arrears would not end the insurance now, because the person has relations.
     pub bridges_gap: bool,
 }
 
 impl Present {
-    /// The insurance that the ledger has.
+    /// A person's current insurance in the ledger.
     pub fn of(state: &State, person: PersonNo) -> Present {
         let PersonRecord { insurance, status, .. } = state.persons[person];
         let is_donor = release::is_donor(state, person);
@@ -69,16 +69,17 @@ impl Present {
         self.insurance == Insurance::Employee && is_gap(self.status)
     }
 
-    /// True if she keeps that insurance for now (rule `person-between-jobs`).
+    /// True if the employee keeps the insurance between jobs (rule `person-between-jobs`).
     pub fn is_between_jobs(self) -> bool {
         self.bridges_gap && self.is_in_gap()
     }
 
-    /// Compares an insurance of another area with this one. A greater one replaces it, and an equal one is a conflict.
+    /// Compares the rank of an insurance in another area with this one. `Greater` means that the other
+    /// replaces it, and `Equal` is a conflict.
     pub fn weigh(self, other: Rank) -> Ordering {
         let order = other.cmp(&Rank::of(self.insurance, self.status));
         match self.status {
-            // Nobody need decide about an insurance that is not being paid.
+            // An insurance that is not being paid is no conflict.
             InsuranceStatus::Arrears | InsuranceStatus::Deceased if other <= Rank::Arrears => Ordering::Less,
             InsuranceStatus::Frozen | InsuranceStatus::Deceased => order.min(Ordering::Equal),
             _ if self.is_between_jobs() && other < Rank::Employee => Ordering::Less,
@@ -95,8 +96,8 @@ pub(super) fn has_relation(state: &State, person: PersonNo) -> bool {
     !state.persons[person].donors.is_empty() || release::is_donor(state, person)
 }
 
-/// The moment until which an employee with a relation keeps her insurance through her gap, or through one that begins now.
-/// None if that has passed, and below `level::GAPS_KEEP_RELATIONS`.
+/// The time until which an employee with a relation keeps the insurance during the current gap between jobs,
+/// or during one that would begin now. None if that time has passed, and below `level::GAPS_KEEP_RELATIONS`.
 pub fn gap_end(state: &State, person: PersonNo) -> Option<Stamp> {
     let record = &state.persons[person];
     let activation = state.activation_of(level::GAPS_KEEP_RELATIONS)?;
@@ -109,7 +110,7 @@ pub fn gap_end(state: &State, person: PersonNo) -> Option<Stamp> {
         .then_some(end)
 }
 
-/// Notes when an employee's gap begins, before she gets a new status.
+/// Records when a gap between jobs begins. Call it before setting `status`.
 pub(super) fn note_gap(state: &mut State, person: PersonNo, status: InsuranceStatus) {
     let record = &state.persons[person];
     if state.rule_level() < level::GAPS_KEEP_RELATIONS || record.insurance != Insurance::Employee {
@@ -170,7 +171,7 @@ pub enum Claimant {
     App,
 }
 
-/// The insurances by which a claimant may replace the present one.
+/// The insurances with which a claimant may replace the current one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Right {
     /// None.
@@ -185,7 +186,7 @@ pub enum Right {
     Any,
 }
 
-/// The table.
+/// A claimant's right to replace an insurance.
 pub fn right(standing: Standing, claimant: Claimant) -> Right {
     use Right::{Any, AnyOther, Nothing, OtherArea, OtherKind};
     #[rustfmt::skip]
@@ -214,7 +215,7 @@ impl Standing {
 }
 
 impl Claimant {
-    /// The role of a caller who enrols a person. A person sends only bindings.
+    /// The role of a caller who enrols a person. Persons enrol only by binding.
     pub(super) fn of(state: &State, caller: &Caller, person: PersonNo) -> Claimant {
         match caller {
             Caller::National => Claimant::Nation,
@@ -225,7 +226,7 @@ impl Claimant {
     }
 }
 
-/// True if the caller may replace the insurance of a person by this one, which is normal.
+/// True if the caller may replace a person's insurance with the `named` one, whose status is taken as normal.
 pub(super) fn may_replace(state: &State, caller: &Caller, person: PersonNo, named: Enrolment) -> bool {
     let record = &state.persons[person];
     let is_other_kind = named.insurance != record.insurance;

@@ -1,8 +1,8 @@
 //! Finds payments and holds by the references and bill numbers of their institutions, so that a bill is paid
 //! once (rules `payment-bill-once` and `payment-reference`).
 //!
-//! This file has no verb. `AuthoriseSpend`, `ConfirmSpend`, `ReviseBill` and `TrackCancellation` share it, as do the
-//! steps `pay` and `undo_refund`.
+//! This file defines no transaction type. `AuthoriseSpend`, `ConfirmSpend`, `ReviseBill` and
+//! `TrackCancellation` share it, as do the steps `pay` and `undo_refund`.
 
 use super::{RuleResult, ensure};
 use crate::command::{Invoice, Spend};
@@ -38,7 +38,7 @@ fn barred_by(state: &State, institution: Institution, invoice: Option<&Invoice>)
     Some(state.payments.key(payment).0)
 }
 
-/// True if no revision may raise a bill, whose last payment under the issuer's own code is `own`.
+/// True if no revision may raise a bill. `own` is its last payment under the issuer's own code.
 pub(super) fn bars_revision(
     state: &State,
     institution: Institution,
@@ -65,7 +65,7 @@ fn last_recovery(state: &State, payment: PaymentNo) -> Option<RefundNo> {
     state.standing_refunds(payment).find(|refund| state.refunds[*refund].recovery.is_some())
 }
 
-/// True if a payment has a recovery that its institution's refunds leave out.
+/// True if a payment has a recovery that refunds must deduct.
 pub(super) fn is_recovery_deducted(state: &State, payment: PaymentNo) -> bool {
     state.rule_level() >= level::RECOVERIES_ARE_DEDUCTED && last_recovery(state, payment).is_some()
 }
@@ -107,12 +107,13 @@ fn last_payments(
         .filter(move |(code, _)| *code == institution || state.rule_level() >= level::BILLS_STAY_TAKEN);
     keys.filter_map(move |key| {
         let Spent::Paid(payment) = state.invoices.get(key)?.billed? else { return None };
-        // The names of a payment's cancellations lead to it, too.
+        // Skip entries for the names of a payment's cancellations.
         (state.payments[payment].invoice.as_ref()?.bill == bill).then_some(payment)
     })
 }
 
-/// True if the payee's agency has taken back any part of a payment or of one that it has replaced, and has not reversed that.
+/// True if a payment, or one that it has replaced, has a recovery that was not reversed. Also true if it has
+/// too many refunds to check.
 fn is_recovered(state: &State, payment: PaymentNo) -> bool {
     if state.rule_level() < level::BILLS_STAY_TAKEN {
         return false;

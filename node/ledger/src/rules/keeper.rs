@@ -1,7 +1,8 @@
-//! Who may give from an account (rules `rights-keeper` and `outside-staff`).
+//! Who may give aid from an account (rules `rights-keeper` and `outside-staff`).
 //!
-//! Any office can come to insure a person, and then acts for her at its counter. So everything by which it could reach her
-//! money is listed here, and needs the office that keeps the account.
+//! Any office can become a person's insurer, and can then act for that person at its counter. So every
+//! request that could reach the person's money is listed here, and requires the office that keeps the
+//! account.
 
 use super::permissions::{acts_for, is_agency, keeps_account};
 use super::{Call, RuleResult, ensure};
@@ -11,7 +12,7 @@ use crate::id::{Person, RelationId};
 use crate::level;
 use crate::state::{PersonNo, RelationState, State};
 
-/// False for an office that does not keep the person's account.
+/// True unless the caller is an office that does not keep the person's account.
 pub(super) fn may_give(state: &State, caller: &Caller, person: PersonNo) -> bool {
     !is_agency(caller)
         || state.rule_level() < level::ONLY_KEEPERS_GIVE
@@ -54,8 +55,8 @@ pub(crate) fn ensure_keeper(state: &State, caller: &Caller, call: &Call) -> Rule
 }
 
 impl Call {
-    /// True if the request says that a book has frozen money. The contract knows no certificates, so nodes see to it that
-    /// only systems send it.
+    /// True if the request claims that a book has frozen money. The contract knows no certificates, so nodes
+    /// must ensure that only systems, not staff, send it.
     pub fn vouches_for_book(&self) -> bool {
         match self {
             Call::FundQuota(_) | Call::FundApplication(_) => true,

@@ -8,9 +8,10 @@ use crate::id::FileNumber;
 use crate::state::{State, Suspension};
 use serde::{Deserialize, Serialize};
 
-/// Lifts a suspension. The journal keeps the file number of the decision. One that was imposed from
-/// `level::SUSPENSION_BLOCKS_MONEY` on is lifted only by the caller who imposed it, or by the nation
-/// (rule `suspension-authority`). Whoever may lift both lifts that of a person before the stop of the account.
+/// Lifts a suspension. The journal keeps the file number of the decision. A suspension imposed from
+/// `level::SUSPENSION_BLOCKS_MONEY` on can be lifted only by the caller who imposed it, or by the national
+/// agency (rule `suspension-authority`). If the caller may lift both a person's and the account's suspension,
+/// the person's is lifted first.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LiftSuspension {
     /// The person or institution.

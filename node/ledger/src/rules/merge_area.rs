@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 pub struct MergeArea {
     /// The area that ends.
     pub area: Area,
-    /// The area that takes it in. The area itself withdraws a merger that has not begun.
+    /// The area that absorbs it. Naming `area` itself withdraws a merger that has not begun.
     pub pool: Area,
     /// The first month of the merger. Ledger time must never have reached it.
     pub month: Month,

@@ -11,8 +11,9 @@ use crate::id::{Area, Person};
 use crate::state::State;
 use serde::{Deserialize, Serialize};
 
-/// Moves an insurance to another area of the same province. The account moves too, if it was in the
-/// old area. Relations and quotas stay. The old area sends it, or the one that continues a stopped insurance (rule `move-new-job`).
+/// Moves an insurance to another area of the same province. The account moves too, if it was in the old area.
+/// Relations and quotas stay. The old area sends it, or the new area if it continues a stopped insurance
+/// (rule `move-new-job`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MoveWithinProvince {
     /// The person.
@@ -46,7 +47,7 @@ impl TransactionType for MoveWithinProvince {
 
         // From here on the move must succeed.
         let previous_areas = record.areas();
-        // The new area of a resident gets no account that another one keeps.
+        // A resident's account moves only if the current insurer asks.
         let may_take = record.insurance == Insurance::Employee || is_insurer_of(state, caller, id);
         let takes_account = may_take && state.offices(person).account == from;
         let mut events = release_expired(state, expired_holds);

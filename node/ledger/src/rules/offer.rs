@@ -1,10 +1,11 @@
-//! Offers: quotas that wait for the beneficiary, if the policy requires it (rules `pilot-offer`, `pilot-offer-return`
-//! and `pilot-offer-limits`). The money is frozen in the donor's account from the beginning.
+//! Offers: quotas that wait for the beneficiary, if the policy requires it (rules `pilot-offer`,
+//! `pilot-offer-return` and `pilot-offer-limits`). The money is frozen in the donor's account from the
+//! beginning.
 //!
 //! Offers are deprecated. Only the policy of the pilot of 2024 has them.
 //!
-//! This file has no verb. `SetQuota` creates an offer. `AcceptOffer` and `DeclineOffer` answer it. It
-//! returns in a `Tick`, or when `release` ends its relation.
+//! This file defines no transaction type. `SetQuota` creates an offer. `AcceptOffer` and `DeclineOffer`
+//! answer it. Its money returns in a `Tick`, or when `release` ends its relation.
 
 use super::{RuleResult, ensure};
 use crate::command::{Caller, Expiry};
@@ -15,7 +16,7 @@ use crate::money::Fen;
 use crate::stamp::Stamp;
 use crate::state::{OfferNo, OfferRecord, OfferState, PersonNo, RecordNo, RelationNo, RelationRecord, State};
 
-/// True if the caller is a person who may do this with the offer's relation.
+/// True if the caller is, or acts for, a party to the offer's relation whom `is_entitled` accepts.
 pub(super) fn acts_for_party(
     state: &State,
     offer: OfferId,

@@ -8,8 +8,8 @@
 //! 3. [`pay`] takes the money from the account and the quotas.
 //! 4. [`book`] posts the obligations between areas, updates the statistics, and stores the payment.
 //!
-//! This file has no verb. `Settle`, `PayPremium` and `ReviseBill` pay with it at once. `AuthoriseSpend` and
-//! `ConfirmSpend` take the steps in two requests.
+//! This file defines no transaction type. `Settle`, `PayPremium` and `ReviseBill` pay with it at once.
+//! `AuthoriseSpend` and `ConfirmSpend` take the steps in two requests.
 
 use super::{RuleResult, ensure, invoice, post, refunding, tally};
 use crate::command::{InstitutionKind, InsuranceStatus, Invoice, Spend};
@@ -209,7 +209,7 @@ pub(super) fn own_account(state: &State, bill: &Charge) -> OwnAccount {
     if beneficiary.transfer.is_some() {
         return OwnAccount { spendable: Fen::ZERO, skipped: Some(Refusal::CaseOpen) };
     }
-    // The patient's own suspension has refused the bill, so this is the keeper's stop.
+    // A suspended patient was already refused, so this suspension is the account's.
     if beneficiary.is_suspended() {
         return OwnAccount { spendable: Fen::ZERO, skipped: Some(Refusal::PersonSuspended) };
     }

@@ -22,8 +22,8 @@ pub struct PayPremium {
     pub beneficiary: Person,
     /// The kind of premium.
     pub premium: Premium,
-    /// The year of the premium. From `level::PREMIUM_YEARS` on, it is this one, the next, or one with a
-    /// tariff (rule `premium-once`).
+    /// The year of the premium. From `level::PREMIUM_YEARS` on, it must be this year, the next, or a year
+    /// with a tariff (rule `premium-once`).
     pub year: u16,
     /// The amount.
     pub amount: Fen,
@@ -93,7 +93,7 @@ impl PayPremium {
         ensure(is_open, Refusal::PremiumYearNotOpen)?;
         let tariff = tariff(state, area, premium, year);
         ensure(tariff != Tariff::NotOffered, Refusal::PremiumNotOffered)?;
-        // Nobody checks the amount in the app, or collects cash there (rule `premium-app`).
+        // In the app, no clerk checks the amount or collects cash (rule `premium-app`).
         let is_from_app = matches!(caller, Caller::Person(_)) && state.rule_level() >= level::TARIFFS_BIND;
         let needs_tariff = is_from_app || state.rule_level() >= level::PREMIUMS_NEED_TARIFF;
         ensure(!needs_tariff || tariff != Tariff::AnyAmount, Refusal::TariffMissing)?;
@@ -104,7 +104,7 @@ impl PayPremium {
                 Refusal::PremiumDiffers,
             )?;
         }
-        // The binding may have named the wrong area, which would get the money.
+        // A provisional enrolment may name the wrong area, which would then get the money.
         let is_unconfirmed = person.is_provisional() && matches!(caller, Caller::Person(_));
         ensure(
             !is_unconfirmed || state.rule_level() < level::PREMIUM_NEEDS_INSURER,
@@ -131,7 +131,7 @@ impl PayPremium {
     }
 }
 
-/// True for a counter, which knows the subsidies that a person gets.
+/// True for an agency, which knows the person's subsidies.
 pub(super) fn may_pay_less(state: &State, caller: &Caller) -> bool {
     is_agency(caller) && state.rule_level() >= level::PREMIUMS_NEED_TARIFF
 }
@@ -145,7 +145,8 @@ pub(super) fn usage(premium: Premium, insurance: Insurance) -> RuleResult<Use> {
     }
 }
 
-/// The tariff in force. Without one, 390 has no amount and 410 is not offered.
+/// The tariff in force. If none is set, a resident premium may have any amount, and long-term care is not
+/// offered.
 pub(super) fn tariff(state: &State, area: Area, premium: Premium, year: u16) -> Tariff {
     let unset = match premium {
         Premium::Resident => Tariff::AnyAmount,

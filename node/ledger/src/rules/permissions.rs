@@ -1,16 +1,17 @@
-//! Checks of the caller that verbs share: whether a person, an area or a record belongs to it (rule `rights-table`).
+//! Permission checks that transaction types share: whether a person, an area or a record belongs to the
+//! caller (rule `rights-table`).
 //!
 //! A missing record gives the same answer as a record of somebody else, so that callers cannot find out which
 //! records exist. The exception is an id that the log has not reached. It reveals nothing, so it passes these
 //! checks, and the rule answers that it is unknown.
 //!
-//! This file has no verb. The verbs call these checks from `permits` and `belongs_to`.
+//! Transaction types call these checks from `permits` and `belongs_to`.
 
 use crate::command::Caller;
 use crate::id::{Area, HoldId, PaymentId, Person, Position, RelationId};
 use crate::state::{Payee, PersonNo, RelationRecord, State};
 
-/// True for any agency or province. Later checks ask which one.
+/// True for any agency or province. `belongs_to` checks whether it is the right one.
 pub(super) fn is_agency(caller: &Caller) -> bool {
     caller.agency().is_some()
 }
@@ -42,7 +43,7 @@ pub(super) fn keeps_account_of(state: &State, caller: &Caller, person: Person) -
     state.find_person(person).is_some_and(|person| keeps_account(state, caller, person))
 }
 
-/// The same for a record.
+/// Like `keeps_account_of`, but takes a record number.
 pub(super) fn keeps_account(state: &State, caller: &Caller, person: PersonNo) -> bool {
     insures_now(state, caller, state.persons[person].paying_area())
 }
@@ -85,7 +86,7 @@ pub(super) fn owns_hold_or_payment(state: &State, caller: &Caller, position: Pos
             Payee::Institution(institution, _) => {
                 state.succession(institution).any(|heir| *caller == Caller::Institution(heir))
             }
-            // Only its insurer changes a premium that it has presented (rule `premium-bill`).
+            // A premium that an insurer has billed can be changed only by that insurer (rule `premium-bill`).
             Payee::Premium(..) if is_presented(state, PaymentId(position)) => false,
             Payee::Premium(..) => is_person(state, caller, state.current_id(payment.beneficiary)),
         },

@@ -1,8 +1,7 @@
-//! Posts debts between pooling areas, by month and use. Also keeps the sum that each province would
-//! owe if the month closed now.
+//! Posts debts between pooling areas, by month and use. Also keeps the sum that each province would owe if
+//! the month closed now.
 //!
-//! This file has no verb. Verbs reach it through the steps `pay`, `refunding`, `undo_refund` and
-//! `transfer`.
+//! Transactions use this module through `pay`, `refunding`, `undo_refund` and `transfer`.
 
 use crate::id::{Area, Province};
 use crate::money::{Fen, Sum};

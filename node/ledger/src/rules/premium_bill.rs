@@ -1,6 +1,5 @@
-//! The limits of an insurer's bill for a premium (rule `premium-bill`).
-//!
-//! This file has no verb. `ReviseBill` checks each raise with it.
+//! The limits on a premium that an insurer bills (rule `premium-bill`). `ReviseBill` checks them whenever it
+//! raises such a bill.
 
 use super::{RuleResult, ensure, ensure_none, pay_premium};
 use crate::command::{Premium, Tariff};
@@ -12,21 +11,21 @@ use crate::money::{Fen, Sum};
 use crate::state::{PaymentNo, PersonNo, State};
 use alloc::vec::Vec;
 
-/// What an insurer asks for.
+/// A premium that an insurer bills.
 pub(super) struct PremiumClaim {
     pub person: PersonNo,
     pub area: Area,
     pub premium: Premium,
     pub year: u16,
-    /// The amount that would stand.
+    /// The amount that the bill would have after the revision.
     pub amount: Fen,
     /// The last payment of the same bill.
     pub last: Option<PaymentNo>,
 }
 
 impl PremiumClaim {
-    /// The other payments of the premium that count against the tariff: those to the same province, or all if there is no room
-    /// for another one.
+    /// The other payments of the premium that count against the tariff: those to the same province, or all of
+    /// them once there are `MAX_STANDING_PREMIUMS`.
     fn rivals(&self, state: &State) -> Vec<PaymentNo> {
         let standing = state.standing_premiums(self.person, self.premium, self.year);
         let mut others: Vec<PaymentNo> = standing.filter(|other| Some(*other) != self.last).collect();
@@ -48,7 +47,8 @@ impl PremiumClaim {
         ensure_none(&[self.check(state).err(), is_missing.then_some(Refusal::TariffMissing)])
     }
 
-    /// Checks a claim that an undoing fulfils. That needs no tariff, but stays within one.
+    /// Checks a claim that is met by undoing a refund. That needs no tariff, but must not exceed one that is
+    /// set.
     pub(super) fn check(&self, state: &State) -> RuleResult<()> {
         if state.rule_level() < level::TARIFFS_BIND {
             let paid = state.premium_paid(self.person, self.premium, self.year);

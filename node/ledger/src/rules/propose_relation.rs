@@ -19,11 +19,11 @@ use alloc::boxed::Box;
 use serde::{Deserialize, Serialize};
 use thin_vec::ThinVec;
 
-/// One party proposes a relation, which the other one accepts or declines. All conditions of an
-/// acceptance are checked already now. If the policy lets donors bind alone, a donor's proposal
-/// begins the relation at once and opens both wallets (rule `relation-binding`). A party whom the ledger does
-/// not know is enrolled provisionally, if the request names the insurance. So is one who has left a stopped or
-/// terminated insurance for it (rule `relation-enrolment`).
+/// One party proposes a relation, which the other one accepts or declines. The proposal must already meet all
+/// conditions of an acceptance. If the policy lets donors bind alone, a donor's proposal begins the relation
+/// at once and opens both wallets (rule `relation-binding`). If the request names a party's insurance, the
+/// party is provisionally enrolled in it when the ledger does not know the party, or has only a stopped or
+/// terminated insurance (rule `relation-enrolment`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProposeRelation {
     /// The donor (共济人).
@@ -116,7 +116,7 @@ pub(super) fn open_wallet(state: &mut State, person: PersonNo, events: &mut Even
 }
 
 impl ProposeRelation {
-    /// Refuses if the two have a relation already, or cannot have one more of this kind.
+    /// Refuses if the two parties already have a relation, or cannot have another one of this kind.
     pub(super) fn check_can_add(
         &self,
         state: &State,
@@ -220,7 +220,8 @@ pub(super) fn check_parties(
     binds_alone: bool,
 ) -> RuleResult<()> {
     let why_barred = if binds_alone { PersonRecord::why_barred } else { PersonRecord::why_cannot_act };
-    // Under the first rules, only a donor who binds alone must be able to give (rule `relation-conditions`).
+    // At early rule levels, the donor's ability to give is checked only if the donor binds alone (rule
+    // `relation-conditions`).
     let must_give = binds_alone || state.rule_level() >= level::DONOR_STATUS_CHECKS;
     let cannot_give = if must_give { donor.record.why_cannot_give(&state.policy) } else { None };
     let wallet_closed = beneficiary.record.wallet_closed.then_some(Refusal::WalletInactive);

@@ -1,7 +1,7 @@
 //! The quota (共济额度): the part of a donor's account that is frozen for one relation.
 //!
-//! This file has no verb. `SetQuota`, `AcceptOffer` and `ImportQuota` raise quotas with it. `Tick` and the
-//! step `undo_refund` let them expire.
+//! `SetQuota`, `AcceptOffer` and `ImportQuota` use this module to raise quotas, and `Tick` and `undo_refund`
+//! to expire them.
 
 use super::retention;
 use crate::command::{Caller, Expiry};

@@ -12,8 +12,8 @@ use crate::state::{Recall, State, min_of};
 use alloc::boxed::Box;
 use serde::{Deserialize, Serialize};
 
-/// Asks to take back what was paid of a line, or a part. Nothing moves until the payee's province confirms
-/// it. This replaces an earlier request for the line (rule `correction-clearing`).
+/// Asks to take back all or part of what was paid on a clearing line. No money moves until the payee's
+/// province confirms. The request replaces any earlier one for the line (rule `correction-clearing`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecallClearing {
     /// The month.

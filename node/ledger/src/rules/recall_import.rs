@@ -9,14 +9,14 @@ use crate::money::Fen;
 use crate::state::{PersonRecord, RelationRecord, State};
 use serde::{Deserialize, Serialize};
 
-/// Returns unused quota of the first wallet to the donor, also where quotas are final. If all of it returns,
-/// the relation may import the right amount. From `level::QUOTA_RECALLS` on, a larger amount takes the relation's
-/// other unused quota, too (rule `correction-import`).
+/// Returns unused quota that was imported from wallet 1.0 (医保钱包 1.0) to the donor, even if quotas are final.
+/// Once all of it has returned, the correct amount can be imported. From `level::QUOTA_RECALLS` on, a larger
+/// amount also takes the relation's other unused quota (rule `correction-import`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecallImport {
     /// The relation.
     pub relation: RelationId,
-    /// The amount. None takes back all unused quota of the first wallet.
+    /// The amount. None takes back all unused imported quota.
     pub amount: Option<Fen>,
     /// The case number.
     pub file: FileNumber,
@@ -63,8 +63,8 @@ impl TransactionType for RecallImport {
     }
 }
 
-/// True if the book may never have frozen the recalled money. It must not take the place of a retained refund that was spent,
-/// or the account would stay uncovered. The money of an unanswered cancellation stays in any case.
+/// True if the book may never have frozen the recalled money. Retaining it in place of a spent refund would
+/// keep the account uncovered. False while a cancellation is unanswered, whose money must stay retained.
 fn is_unfrozen(state: &State, donor: &PersonRecord) -> bool {
     state.rule_level() >= level::UNCOVERED_RECALLS
         && state.is_uncovered(donor)

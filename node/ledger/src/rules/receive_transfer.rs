@@ -27,7 +27,7 @@ impl TransactionType for ReceiveTransfer {
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let case = transfer::require_in_state(state, self.case, &[CaseState::Sent])?;
 
-        // From here on the receipt must succeed.
+        // From here on the transaction must succeed.
         let record = &state.cases[case];
         let person = record.person;
         let to = record.to;

@@ -53,8 +53,8 @@ impl TransactionType for Recover {
     }
 }
 
-/// Money from an institution does not return to the quota, where whoever has misused it could spend it again. The
-/// recovery of a premium is its insurer's refund.
+/// Recovered money does not return to the quota, where whoever has misused it could spend it again. A premium
+/// is refunded as usual.
 pub(super) fn kind(state: &State, record: &PaymentRecord) -> RefundKind {
     match (record.payee, state.rule_level()) {
         (Payee::Institution(..), level::RECOVERIES_ARE_DEDUCTED..) => RefundKind::Recovery,

@@ -37,7 +37,8 @@ impl TransactionType for Refund {
             ensure_insured_may_refund(state, payment)?;
         }
 
-        // After the cash, a refund takes the area's debt for withdrawn recoveries, and only then the money of accounts.
+        // A refund first takes the cash, then lowers the area's debt for withdrawn recoveries, and only then
+        // returns money to accounts.
         let record = &state.payments[payment];
         let beyond_cash =
             self.amount.map_or(Fen::MAX, |amount| amount.saturating_sub(record.unrefunded_cash()));
@@ -67,7 +68,7 @@ fn is_recovered(state: &State, payment: PaymentNo) -> bool {
     state.standing_refunds(payment).any(|refund| state.refunds[refund].recovery.is_some())
 }
 
-/// Refuses a premium whose year has begun, or whose insured has died (rule `premium-refund`).
+/// Refuses to refund a premium if its year has begun or the insured person has died (rule `premium-refund`).
 pub(super) fn ensure_insured_may_refund(state: &State, payment: PaymentNo) -> RuleResult<()> {
     let record = &state.payments[payment];
     let Payee::Premium(_, year) = record.payee else { return Ok(()) };

@@ -1,11 +1,9 @@
-//! Decides and books the refund of a payment, in part or in full. Refunds, reversals, recoveries and
-//! cancellations all come here.
+//! Decides and books the refund of a payment, in part or in full.
 //!
-//! Cash is refunded first, and then the part that was deducted last (rule `refund-order`). So a smaller payment
-//! remains, with the same order of deduction.
+//! Cash is refunded first, and then the part that was deducted last (rule `refund-order`). So a smaller
+//! payment remains, with the same order of deduction.
 //!
-//! This file has no verb. `Refund`, `Reverse`, `ReversePayment`, `Recover`, `ReviseBill` and `TrackCancellation`
-//! share it.
+//! `Refund`, `Reverse`, `ReversePayment`, `Recover`, `ReviseBill` and `TrackCancellation` share this module.
 
 use super::{RuleResult, ensure, post, tally, transfer};
 use crate::decision::{Event, LegRefunded, Refusal};
@@ -37,14 +35,14 @@ pub(super) fn refund_payment(
     refund_as(state, payment, amount, window, RefundKind::Ordinary)
 }
 
-/// What a refund takes, and where a donor's part goes.
+/// Which parts of a payment a refund takes, and where a donor's part goes.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum RefundKind {
     /// Cash first. A donor's part goes to the quota, if that can take it.
     Ordinary,
-    /// Only money of accounts, which goes to their balances (rule `correction-recovery`).
+    /// Takes no cash. The money returns to account balances, not to quotas (rule `correction-recovery`).
     Recovery,
-    /// The same below `level::RECOVERIES_ARE_DEDUCTED`, which takes cash first.
+    /// Like `Recovery`, but takes cash first. Used below `level::RECOVERIES_ARE_DEDUCTED`.
     RecoveryWithCash,
 }
 
@@ -63,7 +61,7 @@ impl RefundKind {
     }
 }
 
-/// Refunds like [`refund_payment`].
+/// Like [`refund_payment`], for any kind of refund.
 pub(super) fn refund_as(
     state: &mut State,
     payment: PaymentNo,
@@ -139,8 +137,8 @@ pub(super) fn refund_as(
     Ok(event)
 }
 
-/// Records a refund of nothing, which is never undone. The cancellation of a payment that was wholly recovered thus has a row on
-/// its day, by which the hospital's sums find it (rule `reversal-cancellation`).
+/// Records a refund of zero, which is never undone. It gives the cancellation of a fully recovered payment a
+/// record on that day, so that the hospital's daily totals include it (rule `reversal-cancellation`).
 pub(super) fn add_empty_refund(state: &mut State, payment: PaymentNo) {
     let refund = RefundRecord {
         payment,
@@ -231,8 +229,9 @@ fn split(record: &PaymentRecord, amount: Fen, kind: RefundKind) -> Split {
     Split { cash, legs, own }
 }
 
-/// True if a refund of this amount returns to a quota. The used quota may be too small: a leg that an undoing has taken from
-/// the account is not a part of it (rule `reversal-of-refund`).
+/// True if a refund of this amount can return to the relation's quota. The used quota may be too small,
+/// because it does not include money that was taken from the account to undo a refund (rule
+/// `reversal-of-refund`).
 fn quota_takes(state: &State, relation: RelationNo, amount: Fen) -> bool {
     state.accepts_refunds(relation) && state.relations[relation].used >= amount
 }

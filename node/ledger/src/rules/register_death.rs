@@ -8,8 +8,9 @@ use crate::level;
 use crate::state::{Death, State};
 use serde::{Deserialize, Serialize};
 
-/// Registers a death (rule `death-registration`). An open transfer ends in its current state, all relations end, and
-/// the account is frozen. The day of the death is today, until [`DateDeath`](super::DateDeath) says another.
+/// Registers a death (rule `death-registration`). An open transfer ends in its current state, all relations
+/// end, and the account is frozen. The date of death is today, unless [`DateDeath`](super::DateDeath)
+/// corrects it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RegisterDeath {
     /// The person.

@@ -9,9 +9,9 @@ use crate::level;
 use crate::state::{InstitutionRecord, State};
 use serde::{Deserialize, Serialize};
 
-/// Designates an institution, or changes whether it accepts the wallet. The kind changes only to that of the code,
-/// and only [`MoveInstitution`](super::MoveInstitution) changes the area. A code that accepts the wallet has no
-/// successor any more (rule `institution-succession-end`).
+/// Designates an institution, or changes whether it accepts the wallet. The kind can only be corrected to
+/// match the code's first letter, and only [`MoveInstitution`](super::MoveInstitution) changes the area. A
+/// code that accepts the wallet loses its successor (rule `institution-succession-end`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RegisterInstitution {
     /// Its code.

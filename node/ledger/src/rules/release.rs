@@ -1,9 +1,9 @@
-//! Ends relations: one at the request of a party, or all of a person when the insurance ends, moves or
+//! Ends relations: a single one at a party's request, or all of a person's when the insurance ends, moves or
 //! changes. A person may have many relations, so they end in batches, and ticks continue with the rest.
 //!
-//! This file has no verb. `ReleaseRelation` ends one relation with it. `ApplyTransfer`, `EnrolPerson`,
-//! `RegisterDeath`, `ReplaceId` and `TerminateInsurance` end all of a person's, and `Tick` continues their
-//! work. The verbs of proposals use it to find and close them.
+//! `ReleaseRelation` ends one relation. `ApplyTransfer`, `EnrolPerson`, `RegisterDeath`, `ReplaceId` and
+//! `TerminateInsurance` end all of a person's, and `Tick` continues their work. The transactions for
+//! proposals use this module to find and close them.
 
 use super::delayed_return::{delay_return, return_all_delayed};
 use super::{application, offer, retention};
@@ -76,7 +76,7 @@ pub(super) fn end_relation(
     record.state = RelationState::Released { cause };
     let unused = record.release_unused();
     state.add_reclaimable(relation, unused);
-    // Retained money is never delayed, because an undoing must find it.
+    // Retained money returns without delay, so that its refund can still be undone.
     let retained = retention::follow_release(state, relation, unused);
     let at_once = if is_delayed { retained } else { unused };
     let delayed = unused.checked_sub(at_once).expect("no more is retained than was unused");
@@ -136,8 +136,8 @@ pub(super) fn end_all(state: &mut State, person: PersonNo, cause: ReleaseCause, 
     }
 }
 
-/// Ends the relations and proposals in which a person gives. Ticks can only end all of a person's, so that is what happens
-/// if there are too many for one step.
+/// Ends the relations and proposals in which a person is the donor. If there are too many for one step, all
+/// of the person's relations end, because ticks cannot end only some.
 pub(super) fn end_given(state: &mut State, donor: PersonNo, cause: ReleaseCause, events: &mut Events) {
     let given = state.relations_by_donor.range((donor, RecordNo::MIN)..=(donor, RecordNo::MAX));
     let given: Vec<RelationNo> = given.map(|(_, relation)| relation).take(RELEASES_PER_STEP + 1).collect();
@@ -211,7 +211,6 @@ fn end_batch(state: &mut State, person: PersonNo, cause: ReleaseCause, events: &
     BatchResult { ended, has_more: relations.len() > ended }
 }
 
-/// Clears the mark: all relations of the person have ended.
 fn finish_releasing(state: &mut State, person: PersonNo) {
     state.persons[person].releasing = None;
     let id = state.persons.key(person);

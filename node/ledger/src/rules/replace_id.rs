@@ -12,12 +12,12 @@ use crate::state::{Account, HoldNo, PersonNo, PersonRecord, State};
 use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
-/// Gives a person a new id. Everything stays with the person, and all former ids still lead there
+/// Gives a person a new id. The person keeps everything, and all former ids still resolve to the person
 /// (rules `correction-id` and `correction-join`).
 ///
-/// If the new id is enrolled, the two records are joined. One of them must be idle, and the insurance of the
-/// other one goes on, which must be at least as much in force. If both can, that of `person` does. The caller must
-/// insure both, or be the nation.
+/// If the new id is already enrolled, the two records are joined. One of them must be idle. The other one
+/// survives, and its insurance must be at least as active. If either could survive, the record of `person`
+/// does. The caller must insure both, or be the national agency.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReplaceId {
     /// The person, by any id.
@@ -100,13 +100,13 @@ impl ReplaceId {
         let [credited, other_credited] =
             both.map(|record| record.account.map_or(Fen::ZERO, |account| account.credited));
         ensure(credited.checked_add(other_credited).is_some(), Refusal::AmountOverflow)?;
-        // The suspension would end with its record.
+        // The join would drop the absorbed record's suspension.
         ensure(!state.persons[join.absorbed].is_suspended(), Refusal::PersonSuspended)?;
         Ok(join)
     }
 }
 
-/// How far an insurance is in force, from the least to the most.
+/// How active an insurance is, ascending.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Standing {
     Ended,

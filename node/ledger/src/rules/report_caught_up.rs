@@ -1,4 +1,4 @@
-//! A province says that it has entered again what a restore has lost.
+//! A province reports that it has re-entered the data that was lost in a restore.
 
 use super::{RuleResult, TransactionType};
 use crate::command::Caller;
@@ -8,13 +8,14 @@ use crate::level;
 use crate::state::{CatchUp, Moment, State};
 use serde::{Deserialize, Serialize};
 
-/// Ends the province's catching up with all restores so far, or resumes it (rule `restore-catch-up`). From an institution, it
-/// takes the place of sums that agree. No other rule depends on it: [`crate::query::catch_up`] tells the gateways.
+/// Marks the province as caught up with all restores so far, or withdraws that report (rule
+/// `restore-catch-up`). An institution's report stands in for a successful reconciliation of its totals. No
+/// other rule depends on it: gateways read it through [`crate::query::catch_up`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReportCaughtUp {
     /// The province.
     pub province: Province,
-    /// True if an earlier report was too early.
+    /// True to withdraw an earlier report that was premature.
     pub withdrawn: bool,
 }
 

@@ -1,4 +1,4 @@
-//! An office says that it has loaded or compared an export, or has failed to.
+//! An agency reports that it has loaded or compared an export file, or has failed to.
 
 use super::{RuleResult, TransactionType, ensure, is_agency};
 use crate::command::{Caller, ExportTable};
@@ -10,8 +10,8 @@ use crate::stamp::Stamp;
 use crate::state::{ExportRecord, State};
 use serde::{Deserialize, Serialize};
 
-/// Notes the time of an export, so that every node can tell when the next one is late, and a loader that its file is
-/// outdated. No other rule depends on it (rule `person-export`).
+/// Records the time of an export, so that every node can tell when the next one is overdue, and a loader can
+/// tell that its file is outdated. No other rule depends on it (rule `person-export`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReportExport {
     /// The time at which the file was written. One in the future counts as now.
@@ -64,7 +64,8 @@ impl TransactionType for ReportExport {
         ensure(Some(self.written_at.plus_ms(MAX_EXPORT_AGE_MS)) >= newest, Refusal::EffectiveInPast)?;
         let file = self.digest.map(|digest| (*caller, table.file_key(digest)));
         let known = file.and_then(|file| state.export_files.get(file));
-        // An export with the same bytes is a new one only on a later day, and only if no other has come between the two.
+        // A file with a known digest counts as a new export only on a later day, and only if no other export
+        // came in between.
         let is_new = |known: &Stamp| Some(*known) >= newest && self.written_at.day() > known.day();
         ensure(known.is_none_or(is_new), Refusal::ExportReplaced)?;
 

@@ -1,4 +1,4 @@
-//! An institution says that its till has aid on a bill which a restore has lost.
+//! An institution reports a bill whose aid is in its till, but was lost from the ledger in a restore.
 
 use super::{RuleResult, TransactionType, ensure};
 use crate::command::Caller;
@@ -8,8 +8,9 @@ use crate::level;
 use crate::state::State;
 use serde::{Deserialize, Serialize};
 
-/// Marks a bill as lost, so that no gateway shows its cancellation as cash (rule `restore-lost-bill`). No money moves,
-/// and no rule depends on it: [`crate::query::catch_up`] tells the gateways.
+/// Marks a bill as lost, so that no gateway answers its cancellation as if it had been paid in cash (rule
+/// `restore-lost-bill`). No money moves, and no rule depends on it: gateways read it through
+/// [`crate::query::catch_up`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReportLostBill {
     /// The number of the bill.

@@ -1,4 +1,4 @@
-//! A program says that it has repeated what a restore has lost of its work.
+//! A program reports that it has redone the work that was lost in a restore.
 
 use super::{RuleResult, TransactionType, ensure, is_agency};
 use crate::command::Caller;
@@ -9,7 +9,8 @@ use crate::stamp::Stamp;
 use crate::state::{ProgramReport, State};
 use serde::{Deserialize, Serialize};
 
-/// Puts a program on its province's checklist, as done for one restore (rule `restore-programs`). No other rule depends on it.
+/// Marks a program as done on its province's checklist for a restore (rule `restore-programs`). No other rule
+/// depends on it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReportRepeated {
     /// The name of the program.

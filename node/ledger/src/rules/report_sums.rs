@@ -10,11 +10,11 @@ use crate::stamp::Day;
 use crate::state::{Moment, State, SumsReport};
 use serde::{Deserialize, Serialize};
 
-/// The classes of sums that have all settlements of a day.
+/// The value of `classes` for totals that cover all settlements of a day.
 const ALL_CLASSES: &str = "//";
 
-/// Notes the result for a day and its classes, in the place of the earlier one (rule `restore-sums`). No other rule depends on
-/// it: [`crate::query::catch_up`] tells the gateways.
+/// Records whether the totals of a day and its `classes` agree, replacing any earlier result (rule
+/// `restore-sums`). No other rule depends on it: gateways read it through [`crate::query::catch_up`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReportSums {
     /// The day, by the platform's books.

@@ -1,8 +1,9 @@
-//! Retains the money of a refund while that may be undone (rules `retention-time` and `retention-unanswered`).
-//! Otherwise a province would debit it within moments, and the undoing would find nothing to take.
+//! Retains the money of a refund while the refund may still be undone (rules `retention-time` and
+//! `retention-unanswered`). Otherwise a province would debit it within moments, and undoing the refund would
+//! fail.
 //!
-//! This file has no verb. `Refund`, `Recover`, `ReviseBill` and `TrackCancellation` begin retentions. `Tick` and the step
-//! `undo_refund` end them. Whatever returns unused quota to its donor calls [`follow_release`].
+//! `Refund`, `Recover`, `ReviseBill` and `TrackCancellation` begin retentions. `Tick` and `undo_refund` end
+//! them. All code that returns unused quota to its donor calls [`follow_release`].
 
 use super::{RuleResult, ensure};
 use crate::decision::{Event, Events, Refusal, Retained};
@@ -18,8 +19,8 @@ use crate::state::{
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-/// Retains the refund of this transaction for as long as its request can be reversed. Only a province's own book
-/// takes money away unasked, so accounts in the ledger retain nothing.
+/// Retains the refund of this transaction for as long as its request can be reversed. This applies only to
+/// externally held accounts, because only a province's book debits money automatically.
 pub(super) fn begin_for_request(state: &mut State) {
     let remembered =
         state.now.max(Stamp(state.request.time_ms())).plus_ms(state.policy.request_window_ms + 1);
@@ -67,7 +68,7 @@ fn parts(state: &State, refund: RefundNo) -> Vec<Part> {
     legs.chain(own).collect()
 }
 
-/// The persons who retain a part of a refund now. One may come twice.
+/// The persons whose accounts currently retain a part of a refund. The list may have duplicates.
 fn retainers(state: &State, refund: RefundNo) -> Vec<PersonNo> {
     let retains = |owner: &PersonNo| {
         state.persons[*owner].retentions(state.now).any(|retention| retention.refund == refund)
@@ -75,7 +76,7 @@ fn retainers(state: &State, refund: RefundNo) -> Vec<PersonNo> {
     parts(state, refund).into_iter().map(|part| part.owner).filter(retains).collect()
 }
 
-/// Notes whether the cancellations of a payment wait for the platform's answer, after a step or a reversal.
+/// Updates the `unanswered` flag of a payment's retentions, after a cancellation step or a reversal.
 pub(super) fn follow_cancellations(state: &mut State, payment: PaymentNo) {
     let record = &state.payments[payment];
     let Some(refund) = record.cancellations.as_ref().and_then(|cancellations| cancellations.refund) else {
@@ -86,7 +87,8 @@ pub(super) fn follow_cancellations(state: &mut State, payment: PaymentNo) {
     for owner in retainers(state, refund) {
         let is_part = |retention: &Retention| retention.refund == refund && retention.is_in_force(now);
         let mut parts = state.persons[owner].retentions(now).filter(|retention| is_part(retention));
-        // While a cancellation was confirmed, its money may have been spent. It must not claim that of another one.
+        // The money may have been spent while the cancellation was confirmed. It must not claim another
+        // cancellation's money instead.
         let may_claim = state.rule_level() < level::CLAIMS_NEED_MONEY
             || parts.all(|part| part.unanswered || is_there(state, owner, part));
         drop(parts);
@@ -97,14 +99,15 @@ pub(super) fn follow_cancellations(state: &mut State, payment: PaymentNo) {
     }
 }
 
-/// True if all money of a retention is still there, beside that which unanswered cancellations claim.
+/// True if the account and the quota still have all of a retention's money, on top of what unanswered
+/// cancellations claim.
 fn is_there(state: &State, owner: PersonNo, retention: &Retention) -> bool {
     retention.in_account <= state.persons[owner].balance_for(None, state.now)
         && retention.relation.is_none_or(|relation| retention.in_quota <= state.quota_for(relation, None))
 }
 
-/// Follows retained money from a quota to the donor's account, after so much of the quota was `released`. Retained
-/// money is the last to leave. Returns the amount of it that has left.
+/// Moves retentions from a quota to the donor's account, after the amount `released` has left the quota.
+/// Retained money leaves last. Returns the retained amount that has moved.
 pub(super) fn follow_release(state: &mut State, relation: RelationNo, released: Fen) -> Fen {
     let now = state.now;
     let quota = &state.relations[relation];
@@ -150,14 +153,14 @@ pub(super) fn still_frozen(state: &State, relation: RelationNo, amount: Fen) -> 
     Some(Box::new(Retained { amount, until: own.map(|retention| retention.until).max()? }))
 }
 
-/// Refuses to take back quota that a cancellation without an answer may need again (rule `retention-unanswered`).
+/// Refuses to take back quota that an unanswered cancellation may need again (rule `retention-unanswered`).
 pub(super) fn ensure_may_take_back(state: &State, relation: RelationNo, amount: Fen) -> RuleResult<()> {
     let is_free =
         state.rule_level() < level::QUOTA_BOUNDS_UNDOING || amount <= state.quota_for(relation, None);
     ensure(is_free, Refusal::MoneyRetained)
 }
 
-/// Follows quota that was taken back. No undoing can reach it any more, so only earlier rules retain it.
+/// Keeps reduced quota retained, but only at earlier rule levels. At later ones, no undoing can take it.
 pub(super) fn follow_reduction(state: &mut State, relation: RelationNo, amount: Fen) {
     if state.rule_level() < level::QUOTA_BOUNDS_UNDOING {
         follow_release(state, relation, amount);
@@ -174,7 +177,8 @@ pub(super) fn end_for_undoing(state: &mut State, refund: RefundNo) {
     }
 }
 
-/// Refuses while an account has money and retains some, because all of it is about to leave its province.
+/// Refuses if an account has money and a retention in force. Called before the whole balance leaves its
+/// province.
 pub(super) fn ensure_none_retained(state: &State, person: PersonNo) -> RuleResult<()> {
     let has_money = state.persons[person].account.is_some_and(|account| !account.is_empty());
     ensure(!has_money || last_end(state, person).is_none(), Refusal::MoneyRetained)
@@ -185,7 +189,7 @@ pub(super) fn last_end(state: &State, person: PersonNo) -> Option<Stamp> {
     state.persons[person].retentions(state.now).map(|retention| retention.until).max()
 }
 
-/// The persons who have a retention that is over. One may come several times.
+/// The persons who have an expired retention, possibly with duplicates.
 pub(super) fn due(state: &State, now: Stamp) -> impl Iterator<Item = PersonNo> {
     let schedule = &state.retentions_by_end;
     let over = schedule.range(..(now.plus_ms(1), RecordNo::MIN));

@@ -155,8 +155,8 @@ enum Reversible {
     Refunded(RefundId),
 }
 
-/// The reversible effect among the events of a request. There is none if the request was itself a reversal, or a
-/// revision, which only the next one changes, or if it has set a debt.
+/// Finds the reversible effect in a request's events. There is none if the request was itself a reversal, has
+/// set a debt, or was a revision, which only another revision can change.
 fn reversible(events: &[Event]) -> Option<Reversible> {
     if events.iter().any(|event| {
         matches!(

@@ -48,8 +48,8 @@ impl TransactionType for ReversePayment {
         let undone = reverse_payment(state, payment, RefundWindow::Enforced)?;
         let payment = state.payments.key(payment);
 
-        // A repeated request of the payment gets an answer that names the reversal. If the payment's
-        // request has been forgotten, another one may have taken its id.
+        // Mark the payment's request as reversed, so that a retry of it is told so. The position is compared
+        // because that request may have been forgotten and its id reused.
         let first = state.requests.get((request, *caller)).filter(|first| first.position == payment.0);
         if let Some(mut first) = first.cloned() {
             first.reversed_by.get_or_insert_with(|| Box::new(state.position));

@@ -1,7 +1,8 @@
-//! The issuer of a bill says what relatives should be paying of it (rules `bill-revision`, `bill-change` and `premium-bill`).
+//! The issuer of a bill states how much of it relatives should pay (rules `bill-revision`, `bill-change` and
+//! `premium-bill`).
 //!
-//! The ledger compares that with the bill's last payment, and makes up the difference with the usual records. So a bill has
-//! one payment at most that is not refunded in full.
+//! The ledger compares that amount with the bill's last payment, and settles the difference with ordinary
+//! payments and refunds. So a bill has at most one payment that is not refunded in full.
 
 use super::insurer::Present;
 use super::pay::{self, Charge, Plan};
@@ -22,7 +23,8 @@ use crate::state::{BillAid, Issuer, Payee, PaymentNo, RefundNo, RevisionRecord, 
 use alloc::boxed::Box;
 use serde::{Deserialize, Serialize};
 
-/// One revision of a bill. An institution sends those of personal shares, and an agency those of premiums.
+/// One revision of a bill. Institutions revise bills for personal shares, and agencies revise bills for
+/// premiums.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReviseBill {
     /// The number of the bill.
@@ -31,9 +33,9 @@ pub struct ReviseBill {
     pub revision: u32,
     /// The patient, or the insured person.
     pub beneficiary: Person,
-    /// The most aid, before recoveries. Zero undoes the bill.
+    /// The maximum amount of aid, before recoveries. Zero undoes the bill.
     pub amount: Fen,
-    /// True if they must pay exactly that.
+    /// True if the donors must pay exactly `amount`.
     pub exact: bool,
     /// The premium. None for a personal share.
     pub premium: Option<Premium>,
@@ -74,7 +76,7 @@ impl TransactionType for ReviseBill {
         }
         self.ensure_changeable(state, issuer, standing)?;
 
-        // Each of these may refuse, but only before its first change.
+        // Each branch may refuse, but only before it changes the state.
         let next_payment = state.payments.next_number();
         let net = standing.net_of(amount);
         let mut events = match standing.last {
@@ -106,7 +108,7 @@ impl ReviseBill {
         }
     }
 
-    /// The kind of service that it names, or else the usual one.
+    /// The revision's kind of service, or the default for this kind of institution.
     pub(crate) fn med_type_at(&self, kind: InstitutionKind) -> MedType {
         self.med_type.unwrap_or(match kind {
             InstitutionKind::Pharmacy => MedType::PHARMACY,
@@ -142,8 +144,8 @@ impl ReviseBill {
         )
     }
 
-    /// Refuses new aid for a bill that was recovered, a bill that other transaction types have in hand, and a higher
-    /// debt to a suspended institution.
+    /// Refuses new aid for a recovered bill, a bill that another transaction type still controls, and a
+    /// higher debt to a suspended institution.
     fn ensure_changeable(&self, state: &State, issuer: Issuer, standing: BillAid) -> RuleResult<()> {
         let BillAid { last, net, recoveries, .. } = standing;
         let is_raised = standing.net_of(self.amount) > net;
@@ -167,8 +169,8 @@ impl ReviseBill {
         ensure(!raises_debt || !is_payee_blocked(state, institution), Refusal::InstitutionSuspended)
     }
 
-    /// Lets the donors pay `net`. Undoes the last refund if that gives the amount, because its money is retained even after a
-    /// relation has ended. Otherwise, a new payment replaces the last one.
+    /// Raises the aid to `net`. Prefers to undo the last refund if that gives the amount, because its money
+    /// is retained even after a relation has ended. Otherwise, a new payment replaces the last one.
     fn raise(&self, state: &mut State, caller: &Caller, last: Option<PaymentNo>, net: Fen) -> RuleResult {
         let is_within_tariff =
             || self.premium_claim(state, caller).is_none_or(|claim| claim.check(state).is_ok());
@@ -199,7 +201,7 @@ impl ReviseBill {
         Ok(events)
     }
 
-    /// Notes why the plan of a payment has no more aid than the bill has.
+    /// Records why a new payment would not give more aid than the bill already has.
     fn note_shortfall(&self, state: &mut State, caller: &Caller, bill: &Charge, plan: Plan) {
         let Some(issuer) = self.issuer(caller).filter(|_| state.rule_level() >= level::REVISION_REASONS)
         else {
@@ -236,7 +238,7 @@ impl ReviseBill {
         })
     }
 
-    /// What an insurer asks for. None for a personal share, and for an unknown person.
+    /// The premium that this revision bills. None for a personal share, and for an unknown person.
     pub(super) fn premium_claim(&self, state: &State, caller: &Caller) -> Option<PremiumClaim> {
         let (&Caller::Agency(area), Some(premium)) = (caller, self.premium) else { return None };
         let standing = state.bill_aid(self.issuer(caller)?, self.bill);
@@ -268,13 +270,14 @@ impl ReviseBill {
         pay::check_spend(state, &spend)
     }
 
-    /// The insurer knows the area better than a binding did.
+    /// The billing insurer's area overrides that of a provisional enrolment.
     fn premium_charge(&self, state: &State, caller: &Caller) -> RuleResult<Charge> {
         let beneficiary = pay::require_spender(state, self.beneficiary)?;
         let claim = self.premium_claim(state, caller).ok_or(Refusal::NotPermitted)?;
         let PremiumClaim { area, premium, year, amount, .. } = claim;
         let person = &state.persons[beneficiary];
-        // The area whose row waits for the end of her gap collects her premium meanwhile.
+        // While an employee is between jobs, an area that cannot enrol her as a resident yet may still
+        // collect her premium.
         let is_waiting = state.rule_level() >= level::BINDINGS_KEEP_RELATIONS
             && premium == Premium::Resident
             && Present::of(state, beneficiary).is_between_jobs();
@@ -312,7 +315,7 @@ fn lower(state: &mut State, last: PaymentNo, net: Fen) -> RuleResult {
     done(refunded)
 }
 
-/// The last refund in force, if undoing it brings the aid to `net`. No revision undoes a recovery.
+/// The last refund in force, if undoing it brings the aid to `net`. A revision never undoes a recovery.
 fn fitting_refund(state: &State, last: PaymentNo, net: Fen) -> Option<RefundNo> {
     let paid = &state.payments[last];
     let refund = state.standing_refunds(last).next()?;

@@ -10,8 +10,8 @@ use crate::id::CaseId;
 use crate::state::{CaseState, State};
 use serde::{Deserialize, Serialize};
 
-/// The old agency sends the balance. No part of it may still be frozen. A province that keeps its accounts
-/// outside sends no money through the ledger (rule `outside-leaving`).
+/// The old agency sends the balance. No part of it may still be frozen. A province with externally held
+/// accounts sends no money through the ledger (rule `outside-leaving`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SendTransfer {
     /// The case.

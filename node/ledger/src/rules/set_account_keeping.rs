@@ -1,4 +1,4 @@
-//! A province sets whether its accounts are kept in the ledger or outside, in its own book.
+//! A province sets whether its accounts are kept in the ledger or externally held in its own book.
 
 use super::{RuleResult, TransactionType, done, ensure};
 use crate::command::{Caller, Keeping};
@@ -10,7 +10,7 @@ use crate::stamp::Stamp;
 use crate::state::{State, add_version};
 use serde::{Deserialize, Serialize};
 
-/// Sets whether a province keeps its accounts outside the ledger, from a date on (rule `outside-changeover`).
+/// Sets whether a province's accounts are externally held, from a date on (rule `outside-changeover`).
 ///
 /// This is not a field of [`ProvinceTerms`](crate::command::ProvinceTerms), because these are set as a whole.
 /// A client that did not know the field would move the accounts back into the ledger, and money could be
@@ -19,11 +19,12 @@ use serde::{Deserialize, Serialize};
 pub struct SetAccountKeeping {
     /// The province.
     pub province: Province,
-    /// This applies from this moment, which is not in the past. A first choice with an earlier one applies at once.
+    /// When the setting applies. Only a province's first setting may name a past moment, and then applies at
+    /// once.
     pub effective: Stamp,
     /// True if the province keeps the accounts in its own book.
     pub outside: bool,
-    /// Seconds after which an application lapses. None keeps what is in force, or is the default below
+    /// Seconds after which an application lapses. None keeps the current value, or means the default below
     /// `level::KEEPING_IS_CHOSEN`.
     pub application_seconds: Option<u32>,
 }
@@ -46,7 +47,8 @@ impl TransactionType for SetAccountKeeping {
         ensure(self.application_seconds.is_none_or(is_in_range), Refusal::PolicyOutOfRange)?;
         let record = state.provinces.get(province).ok_or(Refusal::ProvinceUnknown)?;
         ensure(record.keeping.iter().flatten().count() < MAX_POLICIES, Refusal::PoliciesFull)?;
-        // In the API, `false` looks like a field that was left out by a sender who meant only the seconds.
+        // The API cannot tell `outside: false` from an omitted field, so the sender may have meant to change
+        // only the seconds.
         let before = record.keeping_at(effective);
         let chooses_ledger = !outside && (before.outside || is_first_choice);
         let changes_seconds = self.application_seconds.is_some_and(|new| new != before.application_seconds);

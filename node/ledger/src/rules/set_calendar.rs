@@ -1,4 +1,4 @@
-//! The nation publishes the holidays of a year.
+//! The national agency publishes the holidays of a year.
 
 use super::{RuleResult, TransactionType, done, ensure};
 use crate::command::Caller;
@@ -10,7 +10,7 @@ use crate::state::{CalendarRecord, State};
 use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
-/// Sets all holidays and extra working days of a year. Deadlines are stored, so none of them changes (rule
+/// Sets all holidays and extra working days of a year. Existing deadlines do not change (rule
 /// `time-working-days`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetCalendar {

@@ -8,8 +8,8 @@ use crate::level;
 use crate::state::State;
 use serde::{Deserialize, Serialize};
 
-/// Says whether the province's book has frozen all that the quotas of an account need. While it has not, new
-/// payments and holds skip them. Everything else goes on (rule `outside-coverage`).
+/// Reports whether the province's book has frozen enough money for an account's quotas. While it has not, new
+/// payments and holds skip these quotas. Nothing else is affected (rule `outside-coverage`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetCoverage {
     /// The account's owner.

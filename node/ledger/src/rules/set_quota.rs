@@ -14,9 +14,9 @@ use crate::state::{PersonRecord, RelationNo, State};
 use serde::{Deserialize, Serialize};
 
 /// The donor freezes more money for a relation. It becomes quota at once, or an offer if the policy requires
-/// that. If the parties live in different provinces, both areas must be open (rule `quota-open-areas`). A relation may
-/// exist without that, but gets no money. If the account is kept outside, this makes an application instead
-/// (rule `outside-application`).
+/// that. If the parties live in different provinces, both areas must be open (rule `quota-open-areas`).
+/// Otherwise the relation may exist, but gets no money. For an externally held account, this creates an
+/// application instead (rule `outside-application`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetQuota {
     /// The relation.
@@ -73,7 +73,7 @@ pub(super) struct Raise {
 }
 
 impl Raise {
-    /// Checks all conditions, except the hours and the balance.
+    /// Checks all conditions, except the opening hours and the balance.
     pub(super) fn check(&self, state: &State) -> RuleResult<()> {
         let &Raise { relation, amount, expiry } = self;
         let record = &state.relations[relation];

@@ -1,6 +1,6 @@
-//! The cluster records what it refuses (rule `request-restrictions`).
+//! Records the cluster's access restrictions (rule `request-restrictions`).
 //!
-//! No rule reads this record. It is in the ledger so that it has a place in the log, and is a part of every backup.
+//! No rule reads them. They are in the ledger to be ordered in the log and included in every backup.
 
 use super::{RuleResult, TransactionType};
 use crate::command::Caller;
@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 /// Replaces the restrictions.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetRestrictions {
-    /// The log index from which transactions need seals.
+    /// The log index from which transactions need sender signatures.
     pub seals_from: Option<u64>,
     /// The ids of the nodes that were removed.
     pub removed_nodes: Vec<u64>,

@@ -9,8 +9,9 @@ use crate::state::{State, Suspension};
 use serde::{Deserialize, Serialize};
 
 /// Suspends a person or an institution, who can spend and offer nothing new. Refunds and releases stay
-/// possible. From `level::SUSPENSION_BLOCKS_MONEY` on, no money leaves for the party either (rules `suspension-person`
-/// and `suspension-institution`). An office that only keeps a person's account stops that (rule `suspension-account`).
+/// possible. From `level::SUSPENSION_BLOCKS_MONEY` on, no money leaves for the party either (rules
+/// `suspension-person` and `suspension-institution`). An agency that keeps a person's account without
+/// insuring the person suspends only the account (rule `suspension-account`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Suspend {
     /// The person or institution.
@@ -68,8 +69,8 @@ impl TransactionType for Suspend {
     }
 }
 
-/// The nation supervises everybody, and a province everybody who is insured or designated in it. An office that keeps the
-/// account of somebody whom it does not insure has no other way to stop it (rule `rights-keeper`).
+/// The national agency may suspend anybody, and a province those insured or designated in it. So may an
+/// office that only keeps a person's account, having no other way to stop it (rule `rights-keeper`).
 pub(super) fn supervises(state: &State, caller: &Caller, party: &Party) -> bool {
     if let Party::Person(person) = *party
         && state.rule_level() >= level::ONLY_KEEPERS_GIVE

@@ -1,10 +1,10 @@
-//! Keeps the statistics up to date. Each payment and refund changes a limited number of records
-//! (rules `report-count` and `report-scope`).
+//! Keeps the statistics up to date. Each payment and refund changes a limited number of records (rules
+//! `report-count` and `report-scope`).
 //!
-//! The money of a leg counts in the scope of that leg and in its donor's province. The count (人次)
-//! of a whole payment is in one record.
+//! The money of a leg counts in the scope of that leg and in its donor's province. The count (人次) of a whole
+//! payment is in one record.
 //!
-//! This file has no verb. Verbs reach it through the steps `pay`, `refunding` and `undo_refund`.
+//! Transactions use this module through `pay`, `refunding` and `undo_refund`.
 
 use crate::id::Province;
 use crate::money::{Fen, Sum};
@@ -30,8 +30,8 @@ pub(super) fn count_refund(state: &mut State, record: &PaymentRecord, legs: &[Re
     post(state, record, legs, |tally| &mut tally.refunded, count);
 }
 
-/// Counts the undoing of a refund. The payment is as it is afterwards. The money counts as paid
-/// again in the month of the undoing, so the refunds of a closed month do not change.
+/// Counts the undoing of a refund. `record` is the payment after the undoing. The money counts as paid again
+/// in the month of the undoing, so the refunds of a closed month do not change.
 pub(super) fn count_undoing(state: &mut State, record: &PaymentRecord, legs: &[RefundPart]) {
     let paid = sum(record.legs.iter().map(|leg| leg.amount));
     let refunded = sum(record.legs.iter().map(|leg| leg.refunded));
@@ -77,8 +77,8 @@ fn post<'r>(
     }
 }
 
-/// The record for the payment's count. It has the widest scope of the legs, and the province of the
-/// largest leg or of the first of equal ones. There is none without legs.
+/// The key of the tally that counts the payment: the widest scope of its legs, and the province of its
+/// largest leg (the first, on a tie). None if it has no legs.
 fn count_key(record: &PaymentRecord, month: Month) -> Option<TallyKey> {
     let scope = record.legs.iter().map(|leg| Scope::between(leg.area, record.home)).max()?;
     // `max_by_key` returns the last of equal ones, so the search begins at the end.

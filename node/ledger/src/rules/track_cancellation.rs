@@ -1,7 +1,8 @@
-//! The ledger tracks a cancellation (撤销) of a payment that a platform decides (rule `reversal-cancellation`).
+//! Tracks the cancellation (撤销) of a payment while a platform decides on it (rule `reversal-cancellation`).
 //!
 //! A cancellation may reach the platform several times, from retries or from several gateways. Each attempt
-//! is a copy. Its sender reports it here before sending it, and again with the platform's answer.
+//! is called a copy. The gateway reports each copy here before sending it, and again with the platform's
+//! answer.
 
 use super::refunding::{RefundWindow, add_empty_refund, refund_payment};
 use super::undo_refund::{Undoing, undo_refund};
@@ -22,7 +23,7 @@ use serde::{Deserialize, Serialize};
 pub struct TrackCancellation {
     /// The payment.
     pub payment: PaymentId,
-    /// The institution's own name for the cancellation. Copies have the same.
+    /// The institution's own reference for the cancellation. All copies share it.
     pub reference: Reference,
     /// The step.
     pub step: CancellationStep,
@@ -110,8 +111,7 @@ impl TrackCancellation {
         Ok(all.last_mut().expect("the list is not empty after a cancellation was added"))
     }
 
-    /// Applies the step. Answers may arrive in another order than the platform has decided in, so the copies
-    /// are counted.
+    /// Applies the step. Copies are counted, because the platform's answers may arrive out of order.
     fn advance(&self, cancellation: &mut Cancellation) {
         match self.step {
             CancellationStep::Sent => {

@@ -1,17 +1,17 @@
-//! Transfers to another province (转移接续): a personal account moves step by step, and is always in
-//! exactly one place.
+//! Transfers to another province (转移接续): a personal account moves step by step, and is always in exactly one
+//! place.
 //!
 //! ```text
 //! applied ──► accepted ──► sent ──► received ──► completed
 //!    └───────────┴► abandoned └► failed
 //! ```
 //!
-//! Until the transfer ends, the account can neither freeze nor spend money. Credits and refunds are
-//! still booked.
+//! Until the transfer ends, the account can neither freeze nor spend money. Credits and refunds are still
+//! booked.
 //!
-//! This file has no verb. `AcceptTransfer`, `SendTransfer`, `ReceiveTransfer`, `CompleteTransfer`,
-//! `AbandonTransfer` and `FailTransfer` share it. `RegisterDeath` ends a transfer with it, and `Tick`
-//! reports overdue steps. Credits and refunds use it for an account in transit.
+//! `AcceptTransfer`, `SendTransfer`, `ReceiveTransfer`, `CompleteTransfer`, `AbandonTransfer` and
+//! `FailTransfer` share this module. `RegisterDeath` uses it to end a transfer, and `Tick` to report overdue
+//! steps. Credits and refunds use it for an account in transit.
 
 use super::{RuleResult, ensure, insures_now, post};
 use crate::command::{Caller, InsuranceStatus};
@@ -71,7 +71,7 @@ pub(super) fn add_in_transit(
     }
 }
 
-/// Takes a refund out of the balance in transit again, with the debt that it has added.
+/// Removes an undone refund from the balance in transit, along with the debt that the refund had added.
 pub(super) fn take_in_transit(state: &mut State, case: CaseNo, amount: Fen, refunded_leg: (Area, Use)) {
     let record = &mut state.cases[case];
     record.balance = record.balance.checked_sub(amount).expect("nothing else leaves a balance in transit");

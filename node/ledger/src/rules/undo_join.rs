@@ -12,10 +12,11 @@ use alloc::vec::Vec;
 use core::iter::{once, successors};
 use serde::{Deserialize, Serialize};
 
-/// Undoes a person's last join. The record that was joined returns with its ids, its insurance, its history and an
-/// empty account. All money and all that was made since stay with the other one (rule `correction-wrong-join`).
+/// Undoes a person's last join. The absorbed record gets back its ids, its insurance, its history and an
+/// empty account. All money, and everything created since the join, stay with the surviving record (rule
+/// `correction-wrong-join`).
 ///
-/// The caller must insure both, or be the nation.
+/// The caller must insure both, or be the national agency.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UndoJoin {
     /// The joined person, by any id.
@@ -52,7 +53,7 @@ impl TransactionType for UndoJoin {
         let person = if is_leaving { state.own_id_before(survivor, join.joined) } else { former };
         let is_at_hand = |id| state.find_person(id).is_none_or(|holder| holder == survivor);
         ensure(is_at_hand(person) && is_at_hand(other), Refusal::PersonEnrolled)?;
-        // The undoing of such a refund might look for its money in the wrong account.
+        // Undoing a cancellation later might look for its money in the wrong account.
         let is_waiting = state.persons[survivor].retentions(state.now).any(|retention| retention.unanswered);
         ensure(!is_waiting, Refusal::MoneyRetained)?;
 
@@ -77,7 +78,8 @@ impl TransactionType for UndoJoin {
     }
 }
 
-/// The last join that a record has survived, as it is recorded if this transaction undoes it.
+/// The last join in which this record was the survivor, as the `Separation` to store if this transaction
+/// undoes it.
 fn last_join(state: &State, survivor: PersonNo) -> Option<Separation> {
     state.persons[survivor].life().joined.iter().rev().find_map(|&absorbed| {
         let (joined, _) = state.persons[absorbed].life().joined_to.filter(|(_, to)| *to == survivor)?;
@@ -94,8 +96,8 @@ fn separate(state: &mut State, join: Separation) {
     }
 }
 
-/// Gives the returning account the totals that explain its history: its debits, and as credits these and what it
-/// has spent. So later refunds of its payments fit into it.
+/// Gives the separated account the totals that match its history: its debits, and credits equal to those
+/// debits plus what it has spent. So later refunds of its payments cannot exceed its credits.
 fn return_totals(state: &mut State, join: Separation) {
     if state.persons[join.absorbed].account.is_none() {
         return;
@@ -113,7 +115,7 @@ fn return_totals(state: &mut State, join: Separation) {
     state.persons[join.absorbed].account_mut().merge_totals(&totals);
 }
 
-/// All that one record has paid, for itself and for others, and has not got back.
+/// The unrefunded amounts that one record has paid, for itself and as a donor.
 fn unrefunded_parts(state: &State, record: PersonNo) -> impl Iterator<Item = Fen> {
     let last = state.persons[record].last;
     let treated = successors(last.payment, |payment| state.payments[*payment].previous);
@@ -127,7 +129,7 @@ fn unrefunded_parts(state: &State, record: PersonNo) -> impl Iterator<Item = Fen
         .map(|(amount, refunded)| amount.checked_sub(refunded).expect("no more given back than was paid"))
 }
 
-/// Makes an id the current one of a record that is a person of its own again.
+/// Makes `id` the current id of a record after the separation.
 fn restore_id(state: &mut State, person: PersonNo, id: Person) {
     if state.find_person(id) != Some(person) {
         state.take_id(id);

@@ -1,6 +1,7 @@
-//! The undoings that the ledger refuses although their money is there: late ones, and those that a revision has overtaken.
+//! Reasons not to undo a refund although its money is still there: the refund is too old, or a revision has
+//! superseded it.
 //!
-//! This file has no verb. The step `undo_refund` asks it, from `level::QUOTA_BOUNDS_UNDOING` on.
+//! `undo_refund` checks them from `level::QUOTA_BOUNDS_UNDOING` on.
 
 use super::pay::{self, Charge};
 use crate::command::Caller;
@@ -8,7 +9,8 @@ use crate::limits::MAX_RETENTION_MS;
 use crate::money::{Fen, Sum};
 use crate::state::{Destination, RefundNo, RefundPart, RelationNo, State};
 
-/// True for a week after a refund. Then each part must be payable anew (rule `reversal-after-a-week`).
+/// True if the refund is less than a week old, or if each of its parts could be paid anew (rule
+/// `reversal-after-a-week`).
 pub(super) fn is_in_time(state: &State, caller: &Caller, number: RefundNo) -> bool {
     let refund = &state.refunds[number];
     if (refund.at..refund.at.plus_ms(MAX_RETENTION_MS)).contains(&state.now) {
@@ -51,8 +53,9 @@ pub(super) fn is_in_time(state: &State, caller: &Caller, number: RefundNo) -> bo
             .is_none_or(|part| pay::own_account(state, &bill(part.amount, None)).spendable >= part.amount)
 }
 
-/// True unless the bill has revisions, and the undoing would overrule them (rule `bill-revision`). Only a recovery and a
-/// cancellation without an answer can be taken back, and only up to the standing revision.
+/// True unless undoing the refund would override a revision of its bill (rule `bill-revision`). On a revised
+/// bill, only a recovery or an unanswered cancellation can be undone, and only up to the amount of the latest
+/// revision.
 pub(super) fn is_within_revision(state: &State, caller: &Caller, number: RefundNo) -> bool {
     let refund = &state.refunds[number];
     let Some((issuer, bill)) = state.bill_of(refund.payment) else { return true };

@@ -1,7 +1,7 @@
-//! Undoes a refund (rule `reversal-of-refund`). The money is taken back from the quotas and accounts to which it went,
-//! if all of it is still there.
+//! Undoes a refund (rule `reversal-of-refund`). The money is taken back from the quotas and accounts to which
+//! it went, if all of it is still there.
 //!
-//! This file has no verb. `Reverse`, `ReviseBill` and `TrackCancellation` share it.
+//! `Reverse`, `ReviseBill` and `TrackCancellation` share this module.
 
 use super::refunding::{leg_refunded, link_next_refund};
 use super::{
@@ -46,7 +46,8 @@ pub(super) fn undo_refund(
     // The caller may be a successor of the payee.
     let is_blocked = matches!(record.payee, Payee::Institution(payee, _) if is_payee_blocked(state, payee))
         || matches!(*caller, Caller::Institution(caller) if is_payee_blocked(state, caller));
-    // A cancellation that has not come about gives the payee nothing new (rule `retention-unanswered`).
+    // Undoing a cancellation that never took effect gives the payee no new money (rule
+    // `retention-unanswered`).
     let is_cancellation_void = state.rule_level() >= level::RETENTION && record.awaits_platform();
     ensure(!is_blocked || is_cancellation_void || why == Undoing::Withdrawal, Refusal::InstitutionSuspended)?;
     let revives_recovered_bill =
@@ -132,7 +133,7 @@ pub(super) fn undo_refund(
 }
 
 /// True if the payment was refunded in full, and another payment or hold has claimed its premium or its bill
-/// since. Another payment of a premium may also have taken the room that a refund in part has left.
+/// since. Also true if another payment of a partly refunded premium may have covered the refunded part.
 fn is_paid_again(state: &State, payment: PaymentNo) -> bool {
     let record = &state.payments[payment];
     let is_refunded = record.unrefunded().is_zero();
@@ -181,7 +182,8 @@ enum Source {
     Quota(RelationNo),
     /// The available balance.
     Account,
-    /// The available balance, because the donor has reduced the quota since. The quota releases this rest first.
+    /// The available balance, because the donor has reduced the quota since. The given amount is still in the
+    /// quota, and is released first.
     AccountAndQuota(RelationNo, Fen),
     /// The balance of a transfer, to which the refund was added.
     Transit(CaseNo),
@@ -312,9 +314,9 @@ fn can_take_back(state: &State, record: &PaymentRecord, number: RefundNo) -> boo
     })
 }
 
-/// True if no relation would pay more than it was given, or than its monthly limit (rules `reversal-within-quota` and
-/// `direct-month`). What other cancellations without an
-/// answer need is not there to take.
+/// True if undoing the refund makes no relation pay more than it was granted, or more than its monthly limit
+/// (rules `reversal-within-quota` and `direct-month`). Money that other unanswered cancellations need is not
+/// available.
 fn is_within_quotas(state: &State, record: &PaymentRecord, number: RefundNo) -> bool {
     let refund = &state.refunds[number];
     let unswept = unswept_quotas(state, record, refund);
@@ -339,7 +341,8 @@ fn is_within_quotas(state: &State, record: &PaymentRecord, number: RefundNo) -> 
     })
 }
 
-/// Returns the rest of a part from its quota to the account, so that all of it can be taken from there.
+/// Releases what is left of a refund part from the quota to the account, so that the whole part can be taken
+/// from the account.
 fn release_rest(state: &mut State, relation: RelationNo, amount: Fen) -> Event {
     state.add_reclaimable(relation, amount);
     let quota = &mut state.relations[relation];

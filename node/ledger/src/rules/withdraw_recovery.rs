@@ -25,7 +25,7 @@ impl TransactionType for WithdrawRecovery {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        // The id of a payment is an easy mistake, and its own area may learn that.
+        // An area that sends its payment's id by mistake is told that it is no recovery.
         let paid = state.refunds.get(self.recovery).map(|refund| &state.payments[refund.payment]);
         let paid = paid.or_else(|| state.payments.get(PaymentId(self.recovery.0)));
         paid.map_or(state.is_in_future(self.recovery.0), |paid| insures_now(state, caller, paid.area))
@@ -43,7 +43,7 @@ impl TransactionType for WithdrawRecovery {
         let payment = refund.payment;
         let last = state.carrier_of(payment);
 
-        // An undoing refuses before its first change.
+        // `undo_refund` changes nothing if it refuses.
         let undone = match state.is_taken_back(payment) {
             true => Err(Refusal::ReversalImpossible),
             false => undo_refund(state, caller, number, Undoing::Withdrawal),

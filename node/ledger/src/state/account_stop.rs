@@ -1,4 +1,5 @@
-//! A keeper's stop of an account, beside the suspension of its owner (rule `suspension-account`).
+//! Account stops: the agency that keeps an account suspends the account, but not its owner (rule
+//! `suspension-account`).
 
 use super::{Areas, PersonNo, PersonRecord, State, Suspension};
 use crate::command::Caller;
@@ -8,9 +9,9 @@ use alloc::boxed::Box;
 /// The suspensions that concern a person.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Suspensions {
-    /// That of the person.
+    /// The suspension of the person.
     pub person: Option<Suspension>,
-    /// The keeper's stop of the account (rule `suspension-account`).
+    /// The suspension of the account alone, by the agency that keeps it (rule `suspension-account`).
     pub account: Option<Suspension>,
 }
 
@@ -32,8 +33,8 @@ impl State {
         self.suspensions_in(record, record.areas())
     }
 
-    /// A keeper's suspension from before `level::KEEPER_STOPS_ACCOUNT` is stored as the person's, and counts as a stop. The first
-    /// move since then stores it as what it is.
+    /// Before `level::KEEPER_STOPS_ACCOUNT`, an account stop was stored as the person's suspension. This
+    /// reads it as a stop, and the next move stores it as one.
     fn suspensions_in(&self, record: &PersonRecord, areas: Areas) -> Suspensions {
         let stored = record.suspended.as_deref().copied();
         let has_moved = || {
@@ -57,7 +58,8 @@ impl State {
         }
     }
 
-    /// Ends the stop of an account that is no longer in the province of the areas which its owner has `left`.
+    /// Ends an account's stop if the account has moved to another province. `left` is the owner's previous
+    /// areas.
     pub(super) fn end_stop_after_move(&mut self, person: PersonNo, left: Areas) {
         let record = &self.persons[person];
         let suspensions = self.suspensions_in(record, left);

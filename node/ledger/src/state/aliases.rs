@@ -18,7 +18,7 @@ use alloc::vec::Vec;
 use core::iter::{once, successors};
 use serde::{Deserialize, Serialize};
 
-/// The distance between the keys that may stand in for an id. Any large odd number would do.
+/// The step between substitute keys for a reused id. Any large odd number would do.
 const STAND_IN_STEP: u128 = 0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835;
 
 /// An id that a person got after the first one, or that was freed.
@@ -26,14 +26,15 @@ const STAND_IN_STEP: u128 = 0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835;
 pub struct AliasRecord {
     /// The first record that got the id.
     pub person: PersonNo,
-    /// Each position at which the id was taken from its record, with the record that has got it next. That one
-    /// counts from this position on, even if it came later, because no event has named the id in between.
+    /// Each position at which the id was freed, with the record that got it next. That record counts as the
+    /// holder from this position on, even if it got the id later, because no event has named the id in
+    /// between.
     #[serde(with = "codec::later")]
     pub holders: Option<Vec<(Position, Option<PersonNo>)>>,
 }
 
 impl PersonRecord {
-    /// The ids that the person has lost while this record stood for him or her.
+    /// The ids that were taken from the person while this was the person's record.
     pub(crate) fn lost_ids(&self) -> &[LostId] {
         self.life().id_history.as_ref().map_or(&[], |history| &history.lost)
     }
@@ -43,7 +44,7 @@ impl PersonRecord {
         self.life().id_history.as_ref().map_or(&[], |history| &history.separations)
     }
 
-    /// True if the record's key need not lead to it.
+    /// True if the record's key may not resolve to it.
     pub(crate) fn is_key_freed(&self) -> bool {
         self.life().id_history.as_ref().is_some_and(|history| history.is_key_freed)
     }
@@ -86,8 +87,8 @@ impl State {
             || self.find_person(first).is_some_and(|person| self.find_person(second) == Some(person))
     }
 
-    /// True if `id` leads to the person who was meant when a transaction at this position, or its events, said
-    /// `named`. So the true owner of a freed id gets nothing of its earlier holder's.
+    /// True if `id` resolves to the person whom `named` identified in the transaction at this position, or in
+    /// its events. So the rightful owner of a freed id inherits nothing from its earlier holder.
     pub fn was_meant(&self, id: Person, named: Person, position: Position) -> bool {
         match self.person_before(named, position) {
             Some(meant) => self.find_person(id) == Some(self.owner(meant)),
@@ -108,7 +109,8 @@ impl State {
         joins.last().map_or(record, |(_, owner)| owner)
     }
 
-    /// The position of the join that a record was in before a position, and the record that had survived it.
+    /// If the record was joined to another one just before `position`: the position of that join, and the
+    /// surviving record.
     fn join_before(&self, record: PersonNo, position: Position) -> Option<(Position, PersonNo)> {
         let person = &self.persons[record];
         person.life().joined_to.filter(|(at, _)| *at < position).or_else(|| {
@@ -128,7 +130,7 @@ impl State {
         self.own_id_before(self.owner_before(record, position), position)
     }
 
-    /// The last id that this very record has got before a position.
+    /// The latest id of this record itself before a position, ignoring joins.
     pub(crate) fn own_id_before(&self, record: PersonNo, position: Position) -> Person {
         let changed = self.persons[record].life().ids.iter().rfind(|(at, _)| *at < position);
         changed.map_or_else(|| self.first_id(record), |(_, id)| *id)
@@ -160,7 +162,7 @@ impl State {
         records
     }
 
-    /// All ids that one record has ever had. Some may come twice.
+    /// All ids that one record has ever had, possibly with duplicates.
     fn own_ids(&self, record: PersonNo) -> impl Iterator<Item = Person> {
         once(self.first_id(record)).chain(self.persons[record].life().ids.iter().map(|(_, id)| *id))
     }
@@ -170,7 +172,7 @@ impl State {
         self.own_ids(record).any(|own| own == id)
     }
 
-    /// All ids that a person's records have ever had. Some may come twice.
+    /// All ids that a person's records have ever had, possibly with duplicates.
     fn ids_ever(&self, person: PersonNo) -> impl Iterator<Item = Person> {
         self.records_of(person).flat_map(|record| self.own_ids(record))
     }
@@ -181,7 +183,7 @@ impl State {
         self.ids_ever(person).filter(|id| *id != current && self.find_person(*id) == Some(person)).collect()
     }
 
-    /// The ids that a person has lost, the oldest first. One may have come back since.
+    /// The ids that a person has lost, the oldest first. The person may have got some of them back since.
     pub fn lost_ids(&self, person: PersonNo) -> BTreeSet<LostId> {
         self.records_of(person).flat_map(|record| self.persons[record].lost_ids()).copied().collect()
     }
@@ -227,7 +229,7 @@ impl State {
         person
     }
 
-    /// Lets an id that leads to nobody lead to a record.
+    /// Assigns a free id to a record.
     pub(crate) fn give_id(&mut self, id: Person, person: PersonNo) {
         let Some(alias) = self.aliases.find(id) else {
             self.aliases.add(id, AliasRecord { person, holders: None });
@@ -238,7 +240,7 @@ impl State {
         *holder = Some(person);
     }
 
-    /// Lets an id lead to nobody from now on.
+    /// Frees an id, so that it resolves to nobody.
     pub(crate) fn take_id(&mut self, id: Person) {
         let Some(holder) = self.holder(id) else { return };
         if self.persons.key(holder) == id {

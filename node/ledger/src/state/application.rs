@@ -1,4 +1,4 @@
-//! Applications for quota (共济申请), in provinces that keep their accounts outside.
+//! Applications for quota (共济申请), in provinces with externally held accounts.
 
 use super::{ApplicationNo, RecordNo, RelationNo, State};
 use crate::command::{Caller, DeclineReason, Expiry};

@@ -6,7 +6,7 @@ use crate::stamp::Stamp;
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
-/// An amount less some others, or zero.
+/// Subtracts `others` from an amount, saturating at zero.
 fn less(amount: Fen, others: impl Iterator<Item = Fen>) -> Fen {
     others.fold(amount, |left, other| left.checked_sub(other).unwrap_or_default())
 }
@@ -36,12 +36,13 @@ impl PersonRecord {
         self.balance_for(None, now)
     }
 
-    /// The available money that no unanswered cancellation needs, except that of the refund which is `undone`.
+    /// The available money, less what unanswered cancellations retain. The retention of the refund being
+    /// `undone` is not subtracted.
     pub(crate) fn balance_for(&self, undone: Option<RefundNo>, now: Stamp) -> Fen {
         less(self.available(), self.unanswered(undone, now).map(|retention| retention.in_account))
     }
 
-    /// The retentions of cancellations without an answer, except that of one refund.
+    /// The retentions of unanswered cancellations, except those of the refund `except`.
     pub(crate) fn unanswered(
         &self,
         except: Option<RefundNo>,
@@ -52,7 +53,8 @@ impl PersonRecord {
 }
 
 impl State {
-    /// The unused quota that no unanswered cancellation needs, except that of the refund which is `undone`.
+    /// The unused quota, less what unanswered cancellations retain. The retention of the refund being
+    /// `undone` is not subtracted.
     pub(crate) fn quota_for(&self, relation: RelationNo, undone: Option<RefundNo>) -> Fen {
         let quota = &self.relations[relation];
         let unanswered = self.persons[quota.donor].unanswered(undone, self.now);

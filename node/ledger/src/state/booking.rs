@@ -14,8 +14,8 @@ use alloc::vec::Vec;
 use core::cmp::Reverse;
 use serde::{Deserialize, Serialize};
 
-/// The beginning of the references of a bridge. Its debits count even while the ledger keeps the accounts,
-/// because it makes some just before a changeover and just after a hand-back.
+/// The prefix of a bridge's references. A bridge's debits count as the book's even while the ledger keeps the
+/// accounts, because it makes some just before a changeover and just after the accounts return to the ledger.
 const BRIDGE_PREFIX: &str = "gongji:";
 
 /// The key of a booking within its area.
@@ -23,9 +23,9 @@ const BRIDGE_PREFIX: &str = "gongji:";
 pub enum BookingName {
     /// The reference that an agency gave it.
     Reference(Reference),
-    /// The position at which the ledger returned money by itself.
+    /// The position of the transaction in which the ledger returned money automatically.
     Position(Position),
-    /// The same for a second account of the area, because a binding can move both its parties.
+    /// Like `Position`, for a second account in the same area, because a binding can move both its parties.
     Second(Position),
 }
 
@@ -64,8 +64,8 @@ pub struct Areas {
     pub account: Area,
 }
 
-/// A change of a person's areas. Events belong to the areas of their moment (rule `report-areas`), so the old ones are
-/// kept.
+/// A change of a person's areas. The old areas are kept, because an event belongs to the areas at its own
+/// time (rule `report-areas`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MoveRecord {
     /// The person.
@@ -83,7 +83,7 @@ pub struct MoveRecord {
 }
 
 impl MoveRecord {
-    /// The change of this person.
+    /// The move of this person: `self`, or its `second`.
     pub(crate) fn of(&self, person: PersonNo) -> &MoveRecord {
         self.second.as_deref().filter(|second| second.person == person).unwrap_or(self)
     }
@@ -116,7 +116,7 @@ impl State {
         books.into_values().collect()
     }
 
-    /// True if a province's own book follows this booking.
+    /// True if this booking is also recorded in a province's own book.
     fn is_in_book(&self, booking: BookingNo) -> bool {
         let (area, name) = self.bookings.key(booking);
         let record = &self.bookings[booking];
@@ -145,8 +145,8 @@ impl State {
         core::iter::successors(self.persons[person].moved, earlier)
     }
 
-    /// The areas that had kept the account of one record before a position, or insured it without one. Some
-    /// may come twice.
+    /// The areas that have kept a record's account before a position, or insured the person if there was no
+    /// account. There may be duplicates.
     pub(crate) fn account_areas_until(
         &self,
         record: PersonNo,

@@ -1,4 +1,5 @@
-//! Persons and institutions by the places that list them, so that a list reads only its own part of a register.
+//! Indexes of persons by area and of institutions by province, so that a listing need not scan the whole
+//! table.
 
 use super::by_party::merge;
 use super::{
@@ -24,7 +25,8 @@ impl MoveRecord {
 }
 
 impl PersonRecord {
-    /// True if the record has survived a join or lost an id. It stays so, because the undoing of a join loses an id.
+    /// True if the record has survived a join or lost an id. This stays true, because undoing a join also
+    /// makes it lose an id.
     pub(super) fn is_corrected(&self) -> bool {
         !self.life().joined.is_empty() || !self.lost_ids().is_empty()
     }
@@ -39,7 +41,7 @@ impl State {
         person
     }
 
-    /// Lists a person under the present areas, in place of those that the person has `left`.
+    /// Updates the index of persons by area after a move. `left` is the person's previous areas.
     pub(super) fn index_areas(&mut self, person: PersonNo, left: Areas) {
         left.distinct().for_each(|area| self.persons_by_area.remove((area, person)));
         self.persons[person].areas().distinct().for_each(|area| self.persons_by_area.add((area, person)));
@@ -68,8 +70,9 @@ impl State {
         merge(areas.iter().map(list).collect())
     }
 
-    /// The first persons from a row on whom a province's book may have: those who are there, those who have left, and
-    /// the few of the whole country whose ids were corrected. These may concern it through another person's record.
+    /// Up to `limit` persons who may be in a province's book, starting at table row `first`: those in the
+    /// province, those who have left it, and the few in the whole country whose ids were corrected. The last
+    /// may be in the book under another person's record.
     pub(crate) fn persons_for_book(&self, province: Province, first: usize, limit: usize) -> Vec<PersonNo> {
         let areas = self.areas_where(|area| area.province() == province);
         let mut present = self.persons_in(&areas, first);

@@ -1,6 +1,7 @@
-//! Payments and refunds by the institutions and areas that they concern, so that a party's queries read only its own.
+//! Indexes of payments and refunds by institution and area, so that a party's queries read only its own
+//! records.
 //!
-//! All that decides a record's parties is fixed when the record is made, so keys are only ever added.
+//! A record's parties are fixed when it is created, so keys are only ever added.
 
 use super::{Destination, KeySet, Payee, PaymentNo, PaymentRecord, RecordNo, RefundNo, RefundRecord, State};
 use crate::id::{Area, Institution, PaymentId, Position, RefundId};
@@ -22,7 +23,7 @@ impl PartyKey {
         PartyKey(area.code().into())
     }
 
-    /// The letter comes first, so the number is above that of every area.
+    /// The code's letter gives the leading digits, so the key is greater than that of any area.
     fn institution(institution: Institution) -> PartyKey {
         let [letter, digits @ ..] = *institution.bytes();
         PartyKey(digits.iter().fold(letter.into(), |number, digit| number * 10 + u64::from(digit - b'0')))
@@ -44,7 +45,7 @@ impl SortableKey for PartyKey {
 pub enum Selection {
     /// Those of the whole country.
     All,
-    /// Those that one of these institutions was paid.
+    /// Those whose payee is one of these institutions.
     Institutions(Vec<Institution>),
     /// Those for which one of these areas pays, is paid, insures the patient, or gets a refund.
     Areas(Vec<Area>),
@@ -103,7 +104,7 @@ impl State {
         self.refunds.add(RefundId(self.position), record);
     }
 
-    /// Selects the areas that pass a test, and all that share a pool with one of them at any time.
+    /// Selects the areas that match `is_wanted`, and all areas that are ever in the same pool as one of them.
     pub fn select_areas(&self, is_wanted: impl Fn(Area) -> bool) -> Selection {
         let areas = || self.areas.iter().map(|(area, _)| *area);
         let last_pool = |area| self.pools_of(area).last();
@@ -132,7 +133,8 @@ impl State {
     ) -> Vec<PaymentNo> {
         let [first, mut end] =
             [within.start, within.end].map(|position| self.payments.number_at(PaymentId(position)).row_id());
-        // An index is read only forwards. So this goes back in windows, which widen until one has too many payments.
+        // An index can only be read forwards, so scan backwards in windows. They double in width, and halve
+        // if one has too many payments.
         let mut width = limit;
         let mut last = Vec::new();
         while last.len() < limit && first < end {
@@ -150,8 +152,8 @@ impl State {
         last
     }
 
-    /// Lowers the end of these rows to within `width` of their last selected payment. It reads one key at a time: a
-    /// window that had widened across the payments of others would have far too many once it was past them.
+    /// Returns a lower end for `rows`, within `width` of their last selected payment. It probes one key at a
+    /// time, because a window that kept doubling over other parties' payments would then match far too many.
     fn skip_others(&self, selection: &Selection, rows: Range<usize>, width: usize) -> usize {
         let Range { mut start, mut end } = rows;
         let mut step = width;
@@ -200,7 +202,7 @@ fn select<R>(
     merge(parties.into_iter().map(list).collect()).take(limit).collect()
 }
 
-/// The items of some ascending lists in order, each once.
+/// Merges ascending lists into one, without duplicates.
 pub(super) fn merge<T: Copy + Ord>(lists: Vec<impl Iterator<Item = T>>) -> impl Iterator<Item = T> {
     let mut lists: Vec<_> = lists.into_iter().map(Iterator::peekable).collect();
     from_fn(move || {

@@ -74,8 +74,8 @@ impl State {
             && self.rule_level() >= level::ACCOUNT_TRANSFER_KEEPS_AID
     }
 
-    /// A person's record for the checks of a patient or a beneficiary, whom neither such a transfer nor a stop of the
-    /// account hinders.
+    /// A person's record as the checks of a patient or a beneficiary see it: without an account-only transfer
+    /// or an account stop, which do not prevent receiving aid.
     pub(crate) fn as_beneficiary<'a>(&self, record: &'a PersonRecord) -> Cow<'a, PersonRecord> {
         let mut seen = Cow::Borrowed(record);
         if self.transfers_only_account(record) {

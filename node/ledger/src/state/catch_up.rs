@@ -14,7 +14,8 @@ pub struct ProgramReport {
     pub at: Stamp,
 }
 
-/// The last comparison of an institution's sums with the platform's, for a day and some classes.
+/// The last reconciliation of an institution's totals with the platform's, for one day and one value of
+/// `classes`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SumsReport {
     /// The day, by the platform's books.
@@ -23,6 +24,6 @@ pub struct SumsReport {
     pub classes: Reference,
     /// True if they agree.
     pub agree: bool,
-    /// The place and the time of the report.
+    /// The log position and the time of the report.
     pub moment: Moment,
 }

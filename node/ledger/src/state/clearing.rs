@@ -41,11 +41,11 @@ impl Use {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[repr(u8)]
 pub enum Scope {
-    /// 同一统筹区内.
+    /// Within one pooling area (同一统筹区内).
     SameArea = 1,
-    /// 省内跨统筹区.
+    /// Between areas of one province (省内跨统筹区).
     InProvince = 2,
-    /// 跨省.
+    /// Between provinces (跨省).
     CrossProvince = 3,
 }
 

@@ -9,13 +9,14 @@ use serde::{Deserialize, Serialize};
 /// The debt for one bill. It is kept with the bill's last payment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DebtRecord {
-    /// The money of accounts in the withdrawn recoveries.
+    /// The amount of the withdrawn recoveries, without cash.
     pub withdrawn: Fen,
-    /// The part of it that the institution no longer asks for, by its last revision and its refunds since.
+    /// The part of `withdrawn` that the institution has waived, by its last revision and later refunds.
     pub waived: Fen,
-    /// The debt: the rest, unless the payment is taken back.
+    /// The debt: `withdrawn` less `waived`, or zero if the institution has taken the payment back.
     pub owed: Fen,
-    /// The donors' part of what was withdrawn. The rest is the own account's, which no revision states.
+    /// The donors' part of `withdrawn`. The rest came from the patient's own account, which revisions do not
+    /// cover.
     pub aid: Fen,
     /// The case number of the last withdrawal.
     pub file: FileNumber,
@@ -49,8 +50,8 @@ impl State {
         self.debts.get(payment).map_or(Fen::ZERO, |debt| debt.owed)
     }
 
-    /// True if the institution claims nothing for a payment, whatever was recovered: it has cancelled it, reversed it, or refunded
-    /// it as a whole. A revision overrules such a refund.
+    /// True if the institution has cancelled, reversed or wholly refunded a payment, and so claims nothing
+    /// for it, whatever was recovered. Such a refund does not count if the bill has a revision.
     pub(crate) fn is_taken_back(&self, payment: PaymentNo) -> bool {
         let record = &self.payments[payment];
         let is_refunded = record.unrefunded().is_zero()

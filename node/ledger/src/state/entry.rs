@@ -1,4 +1,4 @@
-//! Begins and ends a log entry: sets its time and policy, and hashes its changes into the digest. A forecast
+//! Begins and ends a log entry: sets its time and policy, and hashes its changes into the digest. A dry run
 //! is an entry that is rolled back.
 
 use super::schema::{TABLE_SPECS, TableSpec};

@@ -27,8 +27,8 @@ impl ExportTable {
 }
 
 impl State {
-    /// What an office has reported about a table. A report from below [`level::EXPORT_TABLES`] has only the time of its
-    /// export, which then stands for that of its success.
+    /// What an office has reported about a table. A report from below [`level::EXPORT_TABLES`] has only the
+    /// time of the export, which is also used as `succeeded_at`.
     pub fn export(&self, office: Caller, table: ExportTable) -> ExportRecord {
         self.export_reports.get((office, table)).copied().unwrap_or_else(|| {
             let written_at = self.exports.get(office).copied().filter(|_| table == ExportTable::Persons);
@@ -36,7 +36,7 @@ impl State {
         })
     }
 
-    /// Notes a success, which ends a failure.
+    /// Records a successful export, and clears any earlier failure.
     pub(crate) fn note_export(&mut self, office: Caller, table: ExportTable, written_at: Stamp) {
         if self.rule_level() >= level::EXPORT_TABLES {
             let record =

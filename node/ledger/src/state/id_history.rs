@@ -9,10 +9,10 @@ use serde::{Deserialize, Serialize};
 /// The corrections of a record's ids and joins.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct IdHistory {
-    /// The id under which the person was enrolled, if that was a freed one. The record's key then only stands in
-    /// for it, and is shown to nobody.
+    /// The id under which the person was enrolled, if that was a freed id. The record's key is then a
+    /// substitute, which is never shown.
     pub first_id: Option<Person>,
-    /// True if the key need not lead to this record. Its alias says where it leads.
+    /// True if the key may not resolve to this record. The key's alias names its holder.
     pub is_key_freed: bool,
     /// The ids that the person has lost, the oldest first.
     pub lost: Vec<LostId>,
@@ -27,7 +27,7 @@ pub struct LostId {
     pub position: Position,
     /// The id.
     pub id: Person,
-    /// True if it has left with a record whose join was undone, and false if it was freed.
+    /// True if the id went to the other record when a join was undone, and false if it was freed.
     pub join_undone: bool,
 }
 
@@ -36,7 +36,7 @@ pub struct LostId {
 pub struct Separation {
     /// The record that was joined to the other one.
     pub absorbed: PersonNo,
-    /// The record that went on.
+    /// The surviving record.
     pub survivor: PersonNo,
     /// The position of the join.
     pub joined: Position,

@@ -30,8 +30,8 @@ pub struct Life {
     /// said so (rule `outside-coverage`).
     #[serde(with = "codec::later")]
     pub uncovered: Option<Position>,
-    /// Set until the insuring province speaks of the person: the position of the binding that has enrolled
-    /// the person (rule `person-provisional`).
+    /// Set until the insuring province confirms the enrolment: the position of the binding that enrolled the
+    /// person (rule `person-provisional`).
     #[serde(with = "codec::later")]
     pub provisional: Option<Position>,
     /// The refunds whose money the account retains, the oldest first (rule `retention-time`).
@@ -40,10 +40,11 @@ pub struct Life {
     /// Set once an id was freed, or a join was undone.
     #[serde(with = "codec::later")]
     pub id_history: Option<Box<IdHistory>>,
-    /// The first stop or arrears of an employee since she was normal (rule `person-between-jobs`).
+    /// When an employee's insurance was first stopped or in arrears since it was last normal (rule
+    /// `person-between-jobs`).
     #[serde(with = "codec::later")]
     pub gap_since: Option<Stamp>,
-    /// Set while the keeper has stopped the account (rule `suspension-account`).
+    /// Set while the agency that keeps the account has suspended it (rule `suspension-account`).
     #[serde(with = "codec::later")]
     pub account_stop: Option<Box<Suspension>>,
 }

@@ -24,7 +24,8 @@ impl State {
             .take(1 + MAX_PREDECESSORS)
     }
 
-    /// The last successor of a code, and all its predecessors. A bill is paid once among them.
+    /// The last successor of a code, and all its predecessors. A bill can be paid only once across these
+    /// codes.
     pub fn codes_sharing_bills(&self, institution: Institution) -> impl Iterator<Item = Institution> {
         let mut latest = institution;
         let mut record = self.institutions.get(institution);

@@ -17,9 +17,9 @@ use serde::{Deserialize, Serialize};
 /// The merger of an area.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MergerRecord {
-    /// The area of the same province that takes it in.
+    /// The area of the same province that absorbs the merged one.
     pub pool: Area,
-    /// The first month in which it counts as that one.
+    /// The first month in which the merged area counts as `pool`.
     pub month: Month,
 }
 
@@ -48,7 +48,8 @@ impl State {
         Areas { insurance: self.office(insurance), account: self.office(account) }
     }
 
-    /// The office that a request means for a known person. The code of the person's own pool changes nothing.
+    /// The office meant by a request that names an area for a known person. Naming the person's own pool
+    /// keeps the current office.
     pub(crate) fn office_named(&self, person: PersonNo, named: Area) -> Area {
         if named == self.home_area(person) { self.offices(person).insurance } else { self.office(named) }
     }

@@ -28,8 +28,8 @@ pub struct PaymentRecord {
     pub area: Area,
     /// Ledger time of the payment.
     pub at: Stamp,
-    /// The moment at which the money was found and the areas were open. For a confirmed hold,
-    /// this is the time of the authorisation.
+    /// The moment at which the money and the areas' openings were checked. For a confirmed hold, this is the
+    /// time of the authorisation.
     pub authorised: Stamp,
     /// The purpose of the money.
     pub usage: Use,
@@ -118,7 +118,7 @@ pub struct InvoiceRecord {
     pub payments: ThinVec<(PaymentNo, RequestId)>,
 }
 
-/// Spending for a bill.
+/// The payment or hold that has claimed a bill.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Spent {
     /// The bill was paid.
@@ -311,8 +311,8 @@ pub struct RefundRecord {
     /// The payment's refund or undoing before this one, if that was made from `level::REFUND_HISTORY` on.
     #[serde(with = "codec::later")]
     pub previous: Option<RefundNo>,
-    /// Set if it was asked for without an amount after a recovery, from `level::WITHDRAWALS` on. The payee then gives up the
-    /// recovered part, too.
+    /// Set if the refund was requested without an amount after a recovery, from `level::WITHDRAWALS` on. The
+    /// payee then also gives up the recovered part.
     #[serde(with = "codec::later")]
     pub whole: Option<()>,
 }

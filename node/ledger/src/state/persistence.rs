@@ -24,7 +24,7 @@ impl State {
         numbers
     };
 
-    /// The number of indexes. Stored keys count only for a program that has the same ones.
+    /// The number of indexes. Stored index keys are valid only for a program with the same indexes.
     pub const INDEXES: usize = INDEX_SPECS.len();
 
     /// The part with the ledger's own record.
@@ -73,8 +73,8 @@ impl State {
         keys
     }
 
-    /// The changes that turn the stored keys of an older state into those of this
-    /// one, for the records in one part. None if this state does not continue the older one.
+    /// The changes that turn the stored index keys of `older` into those of this state, for the records in
+    /// one part. None if this state is not a continuation of `older`.
     pub fn key_changes(&self, older: &State, name: &[u8]) -> Option<Vec<KeyChange>> {
         let [table, chunk @ ..] = PartName::try_from(name).ok()?;
         let chunk = u32::from_be_bytes(chunk) as usize;

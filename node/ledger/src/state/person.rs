@@ -68,7 +68,7 @@ pub struct Last {
 }
 
 impl PersonRecord {
-    /// A person who is enrolled for the first time. Insurance 310 comes with a personal account.
+    /// A person who is enrolled for the first time. Employee insurance comes with a personal account.
     pub(crate) fn new(insurance: Insurance, area: Area) -> PersonRecord {
         PersonRecord {
             insurance,
@@ -160,7 +160,7 @@ impl PersonRecord {
         !was_active
     }
 
-    /// Counts the end of a hold.
+    /// Decrements the number of open holds.
     pub(crate) fn hold_resolved(&mut self) {
         self.holds = self.holds.checked_sub(1).expect("every open hold was counted when it was authorised");
     }
@@ -177,13 +177,13 @@ impl PersonRecord {
         self.life = (life != EMPTY_LIFE).then(|| Box::new(life));
     }
 
-    /// True if a binding has enrolled the person, and the insuring province has said nothing since (rule
+    /// True if a binding has enrolled the person, and the insuring province has not confirmed that yet (rule
     /// `person-provisional`).
     pub fn is_provisional(&self) -> bool {
         self.life().provisional.is_some()
     }
 
-    /// Notes that the insuring province has spoken of the person.
+    /// Marks a provisional enrolment as confirmed by the insuring province.
     pub(crate) fn confirm_enrolment(&mut self) {
         if self.is_provisional() {
             self.change_life(|life| life.provisional = None);
@@ -319,7 +319,8 @@ impl Account {
         }
     }
 
-    /// Gives up the totals of an account that was joined to this one. Returns them in an account without money.
+    /// Subtracts the totals of an account that had been joined to this one, and returns them in an empty
+    /// account.
     pub(crate) fn split_totals(&mut self, credited: Fen, debited: Fen) -> Account {
         let less = |total: Fen, amount| total.checked_sub(amount).expect("the join has added these totals");
         let unless_zero = |total: Fen| (!total.is_zero()).then_some(total);

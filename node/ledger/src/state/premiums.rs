@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 type Key = (PersonNo, Premium, u16);
 
 impl State {
-    /// The payments of a premium that stand, under all records of the person.
+    /// The payments of a premium that are not refunded in full, under all records of the person.
     pub(crate) fn standing_premiums(
         &self,
         record: PersonNo,
@@ -21,12 +21,12 @@ impl State {
         })
     }
 
-    /// One of them.
+    /// Any one of `standing_premiums`.
     pub(crate) fn premium_paid(&self, record: PersonNo, premium: Premium, year: u16) -> Option<PaymentNo> {
         self.standing_premiums(record, premium, year).next()
     }
 
-    /// Notes that a payment stands. It may be noted already.
+    /// Records a payment of a premium, unless it is recorded already.
     pub(crate) fn add_premium(&mut self, key: Key, payment: PaymentNo) {
         if self.further_premiums.get(key).is_some_and(|further| further.contains(&payment)) {
             return;

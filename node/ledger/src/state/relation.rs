@@ -55,9 +55,9 @@ pub struct RelationRecord {
     pub held: Fen,
     /// The part that is left. It is frozen in the donor's account.
     pub unused: Fen,
-    /// The quota that was imported from the first wallet (历史额度), once that was done.
+    /// The quota that was imported from wallet 1.0 (历史额度), if any.
     pub imported: Option<Fen>,
-    /// Quota of the first wallet pays first, until this much of the limit is used or held.
+    /// Imported quota pays first, until this much of the limit is used or held.
     pub historic_until: Fen,
     /// The quota is unusable from this moment on. The value stays after the quota has expired,
     /// until it is set again.
@@ -123,17 +123,19 @@ pub struct Direct {
     /// The amounts of other months that are not closed, from `level::LIMIT_USAGE_HISTORY` on.
     #[serde(with = "codec::later")]
     pub others: Option<Vec<(Month, Fen)>>,
-    /// Each month with a payment or a change of the limits, from `level::LIMITS_BOUND_UNDOING` on. Closed ones stay.
+    /// One entry for each month with a payment or a change of the limits, from `level::LIMITS_BOUND_UNDOING`
+    /// on. Closed months are kept.
     #[serde(with = "codec::later")]
     pub bounds: Option<Vec<MonthBound>>,
 }
 
-/// The figures that bound the undoings of a month's direct aid (rule `direct-month`).
+/// The figures that limit how much direct aid of a month can be charged again by undoing refunds (rule
+/// `direct-month`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MonthBound {
     /// The month.
     pub month: Month,
-    /// The highest monthly limit that it has had. The largest amount stands for none.
+    /// The highest monthly limit in that month, or `Fen::MAX` for no limit.
     pub highest: Fen,
     /// The amount that was spent or held in it, less refunds.
     pub spent: Fen,
@@ -154,7 +156,7 @@ impl Direct {
         Some(spent)
     }
 
-    /// Notes that the present limit holds in a month.
+    /// Records that the current monthly limit applies in a month.
     pub(crate) fn note_limit(&mut self, month: Month) {
         let limit = self.limits.month_max.unwrap_or(Fen::MAX);
         let new = MonthBound { month, highest: limit, spent: self.spent_in(month) };
@@ -168,7 +170,7 @@ impl Direct {
         self.bounds.iter_mut().flatten().find(|bound| bound.month == month)
     }
 
-    /// The amount that undoings may still add to a month.
+    /// How much can still be charged to a month by undoing refunds.
     pub(crate) fn undoable_in(&self, month: Month) -> Fen {
         let bound = self.bounds.iter().flatten().find(|bound| bound.month == month);
         bound.map_or(Fen::MAX, |bound| bound.highest.saturating_sub(bound.spent))
@@ -236,7 +238,8 @@ impl State {
         }
     }
 
-    /// The direct aid of a month's payments whose cancellations wait for their platform, apart from one. It frees no limit.
+    /// The direct aid of a month whose cancellations are still unanswered, leaving out the refund `except`.
+    /// It still counts against the monthly limit.
     pub(crate) fn promised_direct_aid(
         &self,
         relation: RelationNo,
@@ -254,8 +257,9 @@ impl State {
         own.fold(Fen::ZERO, |sum, part| sum.checked_add(part.in_account).unwrap_or(Fen::MAX))
     }
 
-    /// What a relation was given, and has neither paid nor kept in its quota: the most that undoings may take from the donor's
-    /// account (rule `reversal-within-quota`). Of older money, only the retained part is known.
+    /// The most that undoing refunds may take from the donor's account: what the relation was granted, and
+    /// has neither paid nor kept in its quota (rule `reversal-within-quota`). Until the relation tracks this
+    /// sum, only retained money counts.
     pub(crate) fn reclaimable(&self, relation: RelationNo) -> Sum {
         let record = &self.relations[relation];
         record.reclaimable.as_deref().copied().unwrap_or_else(|| {
@@ -265,12 +269,13 @@ impl State {
         })
     }
 
-    /// Notes that money of a relation goes to its donor, although it was not taken back. This comes before its retention.
+    /// Records that a relation's money returns to the donor without the donor having taken it back. Call this
+    /// before retaining the money.
     pub(crate) fn add_reclaimable(&mut self, relation: RelationNo, amount: Fen) {
         self.change_reclaimable(relation, amount, |sum| sum.plus(amount));
     }
 
-    /// Notes that an undoing takes such money. This comes before the end of its retention.
+    /// Records that undoing a refund takes reclaimable money. Call this before ending its retention.
     pub(crate) fn reclaim(&mut self, relation: RelationNo, amount: Fen) {
         self.change_reclaimable(relation, amount, |sum| sum.saturating_sub(amount.into()));
     }
@@ -371,19 +376,20 @@ impl RelationRecord {
         self.used.checked_add(self.held).expect("the parts of a quota never exceed its limit")
     }
 
-    /// The unused part that came from the first wallet. It pays first.
+    /// The unused quota that was imported from wallet 1.0. It pays first.
     pub fn historic(&self) -> Fen {
         self.historic_until.saturating_sub(self.used_or_held())
     }
 
-    /// Adds quota of the first wallet, which is unused already.
+    /// Marks an amount of the unused quota as imported from wallet 1.0.
     pub(crate) fn import(&mut self, amount: Fen) {
         self.imported = Some(amount);
         self.historic_until =
             self.used_or_held().checked_add(amount).expect("the parts of a quota never exceed its limit");
     }
 
-    /// Removes unused quota, that of the first wallet first. If none of that is left, the relation can import again.
+    /// Removes unused quota, imported quota first. Once the whole import is removed, the relation can import
+    /// again.
     pub(crate) fn recall(&mut self, amount: Fen) {
         let historic = amount.min(self.historic());
         self.imported =
@@ -403,7 +409,7 @@ impl RelationRecord {
         self.clamp_historic();
     }
 
-    /// Keeps the unused quota of the first wallet within all unused quota, and within what was imported.
+    /// Caps the unused imported quota at all unused quota, and at the amount that was imported.
     fn clamp_historic(&mut self) {
         let left_of = self.unused.min(self.imported.unwrap_or(Fen::ZERO));
         let until =
@@ -411,8 +417,7 @@ impl RelationRecord {
         self.historic_until = self.historic_until.min(until);
     }
 
-    /// Removes unused quota, whose money the caller returns to the donor. Quota of the first wallet is
-    /// removed last.
+    /// Removes unused quota, whose money the caller returns to the donor. Imported quota is removed last.
     pub(crate) fn release(&mut self, amount: Fen) {
         self.take_unused(amount);
         self.reduce_limit(amount);
@@ -436,7 +441,7 @@ impl RelationRecord {
         self.add_unused(amount);
     }
 
-    /// Takes money out of the limit that returns to the donor.
+    /// Lowers the limit by an amount that returns to the donor.
     pub(crate) fn reduce_limit(&mut self, amount: Fen) {
         self.limit = self.limit.checked_sub(amount).expect("limit = used + held + unused");
         if self.direct.is_none() {

@@ -70,9 +70,8 @@ impl RequestRecord {
         RequestRecord { fingerprint, position, at, reversed_by: None, outcome: SmallVec::from(&buffer[..]) }
     }
 
-    /// True while this answer counts. That ends one window after the decision and after the
-    /// time of the id, whichever is later. `cutoff` is the moment one window ago. Ticks remove
-    /// the record some time later.
+    /// True while this answer is still valid: until one window after the later of the decision and the time
+    /// in the id. `cutoff` is the moment one window ago. Ticks remove the record some time later.
     pub fn is_remembered(&self, request: RequestId, cutoff: u64) -> bool {
         self.at.0.max(request.time_ms()) >= cutoff
     }
@@ -97,10 +96,10 @@ impl RequestRecord {
 
 /// An answer with the request that it belongs to.
 type Remembered = (Identity, RequestRecord);
-/// The changes of a forecast, for rolling them back.
+/// The changes of a dry run, for rolling them back.
 #[derive(Clone, Debug)]
 struct UndoLog {
-    /// The number of slots before the forecast.
+    /// The number of slots before the dry run.
     slot_count: usize,
     /// The changed slots with their old answers, in the order of the changes.
     changes: Vec<(u32, Option<Remembered>)>,
@@ -125,7 +124,7 @@ pub struct Requests {
     free: BinaryHeap<Reverse<u32>>,
     /// Slots by the time of their request ids, in seconds.
     by_second: BTreeMap<u64, SecondBucket>,
-    /// Present during a forecast.
+    /// Present during a dry run.
     undo_log: Option<UndoLog>,
 }
 
@@ -172,7 +171,6 @@ impl Requests {
         self.index.find(request, matches).map(|slot| slot as u32) // `add` limits the number of slots
     }
 
-    /// Adds an answer to the index and to its second.
     fn add_to_indexes(&mut self, (request, _): Identity, slot: u32) {
         self.index.insert(request, slot as usize);
         let second = self.by_second.entry(second_of(request)).or_default();
@@ -194,7 +192,7 @@ impl Requests {
     /// Takes the lowest empty slot, if there is one. It drops stale entries of the free list on its way.
     fn take_free_slot(&mut self) -> Option<u32> {
         while let Some(&Reverse(slot)) = self.free.peek() {
-            // This read may end a forecast, which must leave the slot in the list.
+            // This read may abort a dry run, so it comes before the slot is popped from the list.
             let is_empty = (slot as usize) < self.answers.len() && self.answers[slot as usize].is_none();
             self.free.pop();
             if is_empty {
@@ -208,7 +206,8 @@ impl Requests {
     fn last_used_slot(&self) -> Option<usize> {
         let count = self.answers.len();
         let near_end = (count.saturating_sub(CHUNK_LEN)..count).rfind(|slot| self.answers[*slot].is_some());
-        // A day after a bulk load, millions of empty slots lie below, and they are on disk. The buckets are in memory.
+        // Scan the in-memory buckets, not the slots: a day after a bulk load, millions of slots are empty and
+        // on disk.
         let in_use = self.by_second.values().flat_map(|second| &second.slots);
         near_end.or_else(|| in_use.max().map(|slot| *slot as usize))
     }
@@ -308,7 +307,8 @@ impl Requests {
         self.answers.prefetch_and_keep(slots.iter().copied());
     }
 
-    /// Reads the slots from disk that this number of new answers will probably take. Free slots mostly lie side by side.
+    /// Prefetches from disk the slots that `count` new answers will probably take. Free slots are mostly
+    /// adjacent.
     pub fn prefetch_free_slots(&self, count: usize) {
         if let Some(&Reverse(lowest)) = self.free.peek() {
             let lowest = lowest as usize;
@@ -366,7 +366,7 @@ impl Requests {
 }
 
 impl Persistent for Requests {
-    /// Adds the changed answers, and frees the memory of forgotten ones.
+    /// Hashes the changed answers, and frees the memory of forgotten ones.
     fn hash_changes(&mut self, hasher: &mut ChangeHasher) {
         let changed = self.answers.changed().to_vec();
         for slot in &changed {
@@ -455,7 +455,7 @@ impl Collection for Requests {
     }
 
     fn resident_bytes(&self) -> usize {
-        // Each answer has a slot in its second, and each empty slot one among the free ones.
+        // Each slot also has an entry in `by_second` or in the free list.
         self.answers.resident_bytes(HEAP_BYTES_PER_ANSWER)
             + self.index.bytes()
             + self.answers.len() * 2 * size_of::<u32>()

@@ -33,7 +33,8 @@ impl Retention {
     }
 }
 
-/// True if a retention would last longer than any may, because ledger time was set back. It is over then.
+/// True if a retention ends later than the maximum duration allows, because ledger time was set back. It then
+/// counts as ended.
 pub(crate) fn is_cut_short(until: Stamp, now: Stamp) -> bool {
     until > now.plus_ms(MAX_RETENTION_MS)
 }

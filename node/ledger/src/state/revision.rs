@@ -34,7 +34,8 @@ pub struct RevisionRecord {
     pub replaced: Option<Recoveries>,
 }
 
-/// The reasons why a revision that has asked for more aid has moved no money. Otherwise its payment has them.
+/// Why a revision that asked for more aid moved no money. If a revision makes a payment, the payment records
+/// the reasons instead.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Shortfall {
     /// The number of the revision.
@@ -50,9 +51,9 @@ pub struct Shortfall {
 /// What agencies have taken back of a bill (rule `correction-recovery`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Recoveries {
-    /// The donors' money in all of them.
+    /// The donors' part of all recoveries.
     pub sum: Fen,
-    /// The aid of the bill at the last one. No revision goes above it.
+    /// The bill's aid at the time of the last recovery. No revision can raise the aid above it.
     pub ceiling: Fen,
 }
 
@@ -73,7 +74,7 @@ impl BillAid {
     /// What the donors would pay if a revision stated this amount.
     pub(crate) fn net_of(&self, amount: Fen) -> Fen {
         let Some(Recoveries { sum, ceiling }) = self.recoveries else { return amount };
-        // A lower amount takes the area's debt first.
+        // Lowering the amount first reduces the area's debt for withdrawn recoveries.
         amount.saturating_sub(self.deducted).min(ceiling.saturating_sub(sum))
     }
 }
@@ -88,7 +89,7 @@ impl State {
         successors(self.payments[payment].last_refund, |refund| self.refunds[*refund].previous)
     }
 
-    /// Those of the last ones that are in force.
+    /// The refunds in force among a payment's last `MAX_REFUNDS_EXAMINED`, the newest first.
     pub(crate) fn standing_refunds(&self, payment: PaymentNo) -> impl Iterator<Item = RefundNo> {
         self.refunds_of(payment).take(MAX_REFUNDS_EXAMINED).filter(|refund| self.refunds[*refund].stands())
     }
@@ -114,7 +115,7 @@ impl State {
         BillAid { last, stated, net, recoveries, deducted }
     }
 
-    /// The recoveries of a bill's last payment, with those of the ones that it has `replaced`.
+    /// The recoveries of a bill's last payment, added to those of the payments that it has `replaced`.
     fn recoveries(&self, last: PaymentNo, replaced: Option<Recoveries>) -> Option<Recoveries> {
         let refunds = || self.standing_refunds(last).map(|refund| &self.refunds[refund]);
         let is_recovery = |refund: &&RefundRecord| refund.recovery.is_some();
@@ -128,7 +129,7 @@ impl State {
         Some(Recoveries { sum, ceiling })
     }
 
-    /// The issuer and the number of a payment's bill, if revisions can change that.
+    /// The issuer and the number of a payment's bill, if the bill can be revised.
     pub(crate) fn bill_of(&self, payment: PaymentNo) -> Option<(Issuer, Reference)> {
         let record = &self.payments[payment];
         let issuer = match record.payee {
@@ -145,7 +146,8 @@ impl State {
         self.revisions.get(self.bill_of(payment)?)
     }
 
-    /// The payment that carries the recoveries of this one: itself, or the last of those with which revisions have replaced it.
+    /// The payment that keeps this payment's recoveries: the payment itself, or its latest replacement by a
+    /// revision.
     pub(crate) fn carrier_of(&self, payment: PaymentNo) -> PaymentNo {
         self.revision_of(payment).and_then(|_| self.last_of_same_bill(payment)).unwrap_or(payment)
     }
@@ -154,7 +156,7 @@ impl State {
     pub fn payment_of_bill(&self, issuer: Issuer, bill: Reference) -> Option<PaymentNo> {
         if let Issuer::Institution(institution) = issuer
             && let Some(Spent::Paid(payment)) = self.invoices.get((institution, bill)).and_then(|found| found.billed)
-            // The names of a payment's cancellations lead to it, too.
+            // This table also maps the references of cancellations to their payment.
             && self.payments[payment].bill() == Some(bill)
         {
             return Some(payment);
@@ -162,8 +164,8 @@ impl State {
         self.revisions.get((issuer, bill))?.payment
     }
 
-    /// The last payment of the bill that a payment belongs to. None without a number, and for a premium that no insurer has
-    /// presented.
+    /// The last payment of the bill that a payment belongs to. None if it has no bill number, or is a premium
+    /// that no insurer has billed.
     pub fn last_of_same_bill(&self, payment: PaymentNo) -> Option<PaymentNo> {
         let record = &self.payments[payment];
         match record.payee {

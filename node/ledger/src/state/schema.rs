@@ -26,8 +26,8 @@ const fn table(number: u8, since: u16, field: &'static dyn AnyField) -> TableSpe
     TableSpec { number, since, field }
 }
 
-/// All tables, each with its number and the rule level that brings it. As a constant, it would be compiled again, with the
-/// code of every table, in each crate that makes a dry run.
+/// All tables, each with its number and the rule level that introduces it. It is a `static` because a
+/// constant would be compiled again, with the code of every table, in each crate that makes a dry run.
 pub(super) static TABLE_SPECS: &[TableSpec] = &[
     table(3, BEFORE_GENESIS, &Field(|s| &s.provinces, |s| &mut s.provinces)),
     table(4, BEFORE_GENESIS, &Field(|s| &s.areas, |s| &mut s.areas)),

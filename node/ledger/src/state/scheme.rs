@@ -1,5 +1,5 @@
-//! Records of governance: provinces, areas, institutions, calendars and prices. Also the ledger's
-//! record of itself.
+//! Records of governance: provinces, areas, institutions, calendars and prices. Also the ledger's own
+//! metadata.
 
 use super::{PersonNo, PersonRecord, State, Suspension};
 use crate::codec;
@@ -11,7 +11,7 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
-/// Adds a value that applies from a date on. It comes after those of the same date.
+/// Inserts a version that applies from a date on, after any versions of the same date.
 pub(crate) fn add_version<T>(versions: &mut Vec<(Stamp, T)>, from: Stamp, value: T) {
     let index = versions.partition_point(|(date, _)| *date <= from);
     versions.insert(index, (from, value));
@@ -56,14 +56,14 @@ impl State {
                 .is_none_or(|record| record.changeovers().all(|from| from > self.now))
     }
 
-    /// True if the accounts of an area are kept outside the ledger at this moment (rule `outside-changeover`).
+    /// True if the accounts of an area are externally held at this moment (rule `outside-changeover`).
     pub fn holds_externally(&self, area: Area, at: Stamp) -> bool {
         self.provinces.get(area.province()).is_some_and(|record| record.keeping_at(at).outside)
     }
 
-    /// True if the accounts of an area were kept outside the ledger for the transaction with this time and
-    /// position. Later transactions never change the answer, even if they have the same time or, after time
-    /// was set back, an earlier one.
+    /// True if the accounts of an area were externally held for the transaction with this time and position.
+    /// Later transactions never change the answer, even if they have the same time or, after time was set
+    /// back, an earlier one.
     pub(crate) fn was_externally_held(&self, area: Area, at: Stamp, position: Position) -> bool {
         let versions = self.provinces.get(area.province()).and_then(|record| record.keeping.as_deref());
         let version = versions
@@ -73,7 +73,7 @@ impl State {
         version.is_some_and(|(_, keeping)| keeping.outside)
     }
 
-    /// True if the person's account is kept outside the ledger now.
+    /// True if the person's account is externally held now.
     pub(crate) fn is_externally_held(&self, person: PersonNo) -> bool {
         self.persons[person].account.is_some_and(|account| self.holds_externally(account.area, self.now))
     }
@@ -94,7 +94,7 @@ impl State {
     }
 }
 
-/// The ledger's record of itself.
+/// The ledger's own metadata.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LedgerRecord {
     /// The id of the cluster in which the ledger began. It stays the same if the ledger is
@@ -167,10 +167,10 @@ pub struct CatchUp {
     pub withdrawn: Option<Moment>,
 }
 
-/// The place of a report in the log, and its time.
+/// The log position and the time of a report.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Moment {
-    /// Its place.
+    /// The log position.
     pub position: Position,
     /// Its time.
     pub at: Stamp,
@@ -264,7 +264,7 @@ pub struct Lineage {
     pub former_kind: Option<InstitutionKind>,
 }
 
-/// The days of a year that differ from their weekday.
+/// A year's exceptions to the normal working week.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CalendarRecord {
     /// Weekdays that are holidays, in order.

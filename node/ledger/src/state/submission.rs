@@ -64,7 +64,8 @@ impl State {
         self.submissions.add(first, SubmissionRecord { last, at: self.now, links });
     }
 
-    /// The submission that has a decision. None if the decision does not exist, or its sender was not recorded.
+    /// The submission that contains a decision. None if the decision does not exist, or its sender was not
+    /// recorded.
     pub fn find_submission(&self, decision: Position) -> Option<SubmissionNo> {
         let earlier = || self.submissions.numbers_before(decision).next_back();
         let submission = self.submissions.find(decision).or_else(earlier)?;

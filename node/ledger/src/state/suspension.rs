@@ -15,7 +15,7 @@ pub struct Suspension {
     pub file: FileNumber,
     /// The moment at which it began.
     pub since: Stamp,
-    /// The nation or the province that imposed it, from `level::SUSPENSION_BLOCKS_MONEY` on (rule
+    /// The national agency, province or area that imposed it, from `level::SUSPENSION_BLOCKS_MONEY` on (rule
     /// `suspension-authority`).
     #[serde(with = "codec::later")]
     pub by: Option<Caller>,

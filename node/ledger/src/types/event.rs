@@ -213,7 +213,7 @@ pub enum Event {
         /// The amount that returned to the donor at once, including open offers.
         returned: Fen,
         cause: ReleaseCause,
-        /// The further money that the donor's book must keep frozen, from `level::RELEASE_NAMES_RETAINED` on.
+        /// Additional money that the donor's book must keep frozen, from `level::RELEASE_NAMES_RETAINED` on.
         #[serde(with = "codec::later")]
         retained: Option<Box<Retained>>,
     },
@@ -268,7 +268,7 @@ pub enum Event {
     /// A suspension was lifted.
     SuspensionLifted {
         party: Party,
-        /// Set if only the person's account pays again: the area that keeps it.
+        /// Set if only the stop of the person's account was lifted: the area that keeps the account.
         #[serde(with = "codec::later")]
         account: Option<Area>,
     },
@@ -354,7 +354,7 @@ pub enum Event {
     },
     /// A wallet was closed.
     WalletDeactivated { person: Person },
-    /// Ledger time was set back to the time of day.
+    /// Ledger time was set back to the leader's clock.
     TimeSetBack {
         /// Ledger time before.
         from: Stamp,
@@ -378,7 +378,7 @@ pub enum Event {
     DirectLimitsSet { relation: RelationId },
     /// A payment was reversed by its reference. The event before this one says how.
     PaymentReversed { payment: PaymentId, found: Original },
-    /// Quota of the first wallet (医保钱包 1.0) was imported.
+    /// Quota of wallet 1.0 (医保钱包 1.0) was imported.
     QuotaImported {
         relation: RelationId,
         amount: Fen,
@@ -405,7 +405,7 @@ pub enum Event {
         /// The balance afterwards.
         available: Fen,
     },
-    /// The keeper of a province's accounts was set.
+    /// A province's accounts were set to be externally held, or kept in the ledger.
     AccountKeepingSet { province: Province, effective: Stamp, outside: bool },
     /// A donor has applied for quota.
     ApplicationMade {
@@ -445,7 +445,7 @@ pub enum Event {
     InstitutionMoved { institution: Institution, from: Area, to: Area, file: FileNumber },
     /// The code of an institution got a successor, and accepts the wallet no longer.
     InstitutionReplaced { institution: Institution, successor: Institution, file: FileNumber },
-    /// An area counts as its pool from a month on. If both are the same, a merger was withdrawn.
+    /// An area is merged into `pool` from a month on. If both are the same, a merger was withdrawn.
     AreaMergerSet { area: Area, pool: Area, month: Month, file: FileNumber },
     /// Money that was paid out is in the account again.
     PayoutReturned { person: Person, amount: Fen, available: Fen, file: FileNumber },
@@ -462,32 +462,32 @@ pub enum Event {
     },
     /// A province has taken back money that it had put into its fund.
     PrepaymentRecalled { province: Province, amount: Fen, balance: Fen, file: FileNumber },
-    /// Unused quota of the first wallet was taken back. The event before this one has the amount.
+    /// Unused imported quota was taken back. The event before this one has the amount.
     ImportRecalled { relation: RelationId, file: FileNumber },
-    /// The quotas of an account that is kept outside have stopped paying, or pay again.
+    /// The quotas of an externally held account have stopped paying, or pay again.
     CoverageSet {
         person: Person,
         /// The area whose book is meant.
         area: Area,
         covered: bool,
     },
-    /// The enrolment of the event before this one came with a binding.
+    /// The enrolment in the previous event was made by a binding, and is provisional.
     EnrolledProvisionally { person: Person },
     /// A wrong id no longer leads to the person.
     IdFreed { person: Person, id: Person, file: FileNumber },
     /// Two records that were joined are two persons again.
     JoinUndone {
-        /// The id of the record that had survived. If it is another one than before, the event before says so.
+        /// The id of the surviving record. If it has changed, the previous event says so.
         person: Person,
-        /// The id of the record that returns.
+        /// The id of the record that was absorbed, and is separate again.
         other: Person,
-        /// The further ids that lead to it.
+        /// That record's former ids.
         other_former_ids: Vec<Person>,
-        /// Its figures in the books of provinces (rule `outside-book`).
+        /// That record's totals in the books of provinces (rule `outside-book`).
         other_spent: Vec<ProvinceSpent>,
         file: FileNumber,
     },
-    /// An account that is kept outside no longer retains the money of a refund. `amount` can be debited now.
+    /// An externally held account no longer retains the money of a refund. `amount` can be debited now.
     RetentionEnded { person: Person, amount: Fen },
     /// The highest revision of a bill, and its aid before recoveries.
     BillRevised {

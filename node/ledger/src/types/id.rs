@@ -335,7 +335,7 @@ impl Serialize for Reference {
     }
 }
 
-/// Reads the text in place. A `String` would allocate memory for the length that the bytes claim.
+/// Parses the borrowed text. Decoding into a `String` would allocate whatever length the input claims.
 impl<'de> Deserialize<'de> for Reference {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Reference, D::Error> {
         struct Text;

@@ -30,21 +30,21 @@ pub struct Enrolment {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[repr(u8)]
 pub enum Kinship {
-    /// 配偶.
+    /// Spouse (配偶).
     Spouse = 1,
     /// 父母. The beneficiary is a parent of the donor.
     Parent = 2,
-    /// 子女.
+    /// Child (子女).
     Child = 3,
-    /// 兄弟姐妹.
+    /// Sibling (兄弟姐妹).
     Sibling = 4,
-    /// 祖父母.
+    /// Father's parent (祖父母).
     PaternalGrandparent = 5,
-    /// 外祖父母.
+    /// Mother's parent (外祖父母).
     MaternalGrandparent = 6,
-    /// 孙子女.
+    /// Son's child (孙子女).
     SonsChild = 7,
-    /// 外孙子女.
+    /// Daughter's child (外孙子女).
     DaughtersChild = 8,
 }
 
@@ -62,9 +62,9 @@ pub enum KinshipScope {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[repr(u8)]
 pub enum InstitutionKind {
-    /// 定点医疗机构.
+    /// Medical institution (定点医疗机构).
     Hospital = 1,
-    /// 定点零售药店.
+    /// Retail pharmacy (定点零售药店).
     Pharmacy = 2,
 }
 
@@ -72,7 +72,7 @@ pub enum InstitutionKind {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[repr(u8)]
 pub enum InsuranceStatus {
-    /// 正常参保.
+    /// Insured normally (正常参保).
     #[default]
     Normal = 1,
     /// 停保. The account stays, but a donor cannot freeze more unless the policy allows it.
@@ -91,7 +91,7 @@ pub enum InsuranceStatus {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[repr(u8)]
 pub enum Termination {
-    /// 出国(境)定居.
+    /// Settled abroad (出国(境)定居).
     Emigration = 1,
     /// Any other reason.
     Other = 2,
@@ -101,9 +101,9 @@ pub enum Termination {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[repr(u8)]
 pub enum CancellationStep {
-    /// A copy is about to be sent to the platform.
+    /// An attempt of the cancellation is about to be sent to the platform.
     Sent = 1,
-    /// The platform has refused a copy, or has certainly not received it.
+    /// The platform has refused an attempt, or has certainly not received it.
     Failed = 2,
     /// The platform has cancelled the settlement.
     Confirmed = 3,
@@ -117,11 +117,11 @@ pub enum CancellationStep {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[repr(u8)]
 pub enum CreditKind {
-    /// 缴费划入.
+    /// A contribution (缴费划入).
     Contribution = 1,
     /// 期初余额. The account enters the ledger with this balance.
     OpeningBalance = 2,
-    /// 利息.
+    /// Interest (利息).
     Interest = 3,
     /// 更正. An earlier entry was wrong.
     Correction = 4,
@@ -191,9 +191,9 @@ pub enum PayoutReason {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[repr(u16)]
 pub enum Premium {
-    /// 390 (居民医保个人缴费).
+    /// Resident insurance, 390 (居民医保个人缴费).
     Resident = 390,
-    /// 410 (长期护理保险个人缴费).
+    /// Long-term-care insurance, 410 (长期护理保险个人缴费).
     Care = 410,
 }
 
@@ -212,11 +212,11 @@ pub enum Tariff {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[repr(u8)]
 pub enum CredentialKind {
-    /// 01 医保电子凭证.
+    /// The electronic insurance code, 01 (医保电子凭证).
     ElectronicCode = 1,
-    /// 02 居民身份证.
+    /// An identity card, 02 (居民身份证).
     IdentityCard = 2,
-    /// 03 社会保障卡.
+    /// A social security card, 03 (社会保障卡).
     SocialSecurityCard = 3,
 }
 

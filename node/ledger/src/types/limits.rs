@@ -106,7 +106,7 @@ pub const MAX_RETENTION_MS: u64 = 7 * DAY_MS;
 /// Refunds whose money one account retains at a time. This limits the work of one payment.
 pub const MAX_RETENTIONS: usize = 64;
 
-/// The reports of sums that are kept for an institution, each for a day and a class.
+/// The most reconciliation reports that are kept for an institution, each for a day and a class.
 pub const MAX_SUMS_REPORTS: usize = 512;
 
 /// Accounts whose retentions one tick ends.
@@ -152,11 +152,12 @@ pub const AUDIT_PASS_ROWS: usize = 1 << 20;
 /// Findings that an audit lists. Further ones are only counted.
 pub const MAX_FINDINGS: usize = 1_000;
 
-/// The most payments of one person's premium of one kind and year that stand at a time.
+/// The most payments that are not refunded in full for one person, kind of premium and year.
 pub const MAX_STANDING_PREMIUMS: usize = 16;
 
 /// The months for which an employee whose insurance is stopped or in arrears keeps it, and with it her relations.
 pub const GAP_MONTHS: u8 = 3;
 
-/// The time by which a reported export may be older than the last one. Corrected rows come later than their export.
+/// How much older than the newest export a reported one may be, because corrected rows arrive after their
+/// export.
 pub const MAX_EXPORT_AGE_MS: u64 = 20 * crate::stamp::HOUR_MS;

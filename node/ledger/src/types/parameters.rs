@@ -11,8 +11,8 @@ use crate::money::Fen;
 use core::ops::RangeInclusive;
 use serde::{Deserialize, Serialize};
 
-/// The parameters that the nation sets, with a date from which they apply.
-/// [`limits`](crate::limits) has their ranges.
+/// The parameters that the national agency sets, with a date from which they apply. [`limits`](crate::limits)
+/// has their ranges.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Policy {
     /// Time for which a request id is remembered, in milliseconds. Default: 24 h.
@@ -43,12 +43,12 @@ pub struct Policy {
     /// The minute of the day from which quotas cannot be set or raised. Default: 0; pilot:
     /// 1320, which is 22:00.
     pub closed_from_minute: u16,
-    /// The minute of the day at which that ends. If both are the same, quotas can be set at any
-    /// time. Default: 0; pilot: 360, which is 06:00.
+    /// The minute of the day from which quotas can be set again. If it equals `closed_from_minute`, they can
+    /// be set at any time. Default: 0; pilot: 360, which is 06:00.
     pub closed_until_minute: u16,
     /// True if donors whose insurance is stopped may still set quotas. Default: false.
     pub stopped_may_offer: bool,
-    /// True if a change from insurance 390 to 310 ends the relations. Default: true.
+    /// True if a change from resident to employee insurance ends the relations. Default: true.
     pub change_releases: bool,
     /// Days in which a payment can be refunded, or 0 for no limit. Default: 0.
     pub refund_days: u16,
@@ -214,8 +214,8 @@ pub struct AreaTerms {
     pub pays_elsewhere: bool,
     /// True if quotas pay their premiums. Default: true.
     pub pays_premiums: bool,
-    /// True if the unused quota of an ended relation returns to the donor at the end of the next
-    /// month, as where accounts are kept as real ones (实账管理). Default: false.
+    /// True if the unused quota of an ended relation returns to the donor at the end of the next month, as in
+    /// areas with fully funded accounts (实账管理). Default: false.
     pub returns_late: bool,
 }
 
@@ -243,7 +243,7 @@ pub struct ProvinceTerms {
     pub direct_aid: bool,
 }
 
-/// The setting of where a province's accounts are kept: in the ledger, or outside in its own book (rules
+/// Whether a province's accounts are kept in the ledger, or externally held in its own book (rules
 /// `outside-changeover` and `outside-application`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Keeping {

@@ -92,7 +92,7 @@ refusals! {
     AreaExists = 307,
     /// The area is not registered.
     AreaUnknown = 308,
-    /// The area has been merged into another one, or the area that is to take it in will be.
+    /// The area has been merged into another one, or the target of the merger is itself going to be merged.
     AreaMerged = 315,
     /// The kind or the area differs from that of the institution, or a code is to succeed itself.
     InstitutionDiffers = 309,
@@ -102,7 +102,7 @@ refusals! {
     InstitutionReplaced = 316,
     /// The area already has the most openings.
     OpeningsFull = 311,
-    /// There are already the most versions with different dates.
+    /// The maximum number of dated versions is reached.
     PoliciesFull = 312,
     // Clearing (7xx).
     /// The month is closed already.
@@ -182,9 +182,9 @@ refusals! {
     AccountMissing = 404,
     /// The area has used this reference for an entry of an account already.
     ReferenceUsed = 430,
-    /// The province keeps the account in its own book, outside the ledger.
+    /// The account is externally held, in the province's own book.
     AccountOutside = 431,
-    /// The ledger keeps the account, so no quota is funded from outside.
+    /// The ledger keeps the account, and this applies only to externally held ones.
     AccountInside = 432,
     /// The province has not chosen who keeps its accounts.
     KeepingNotChosen = 442,
@@ -230,7 +230,7 @@ refusals! {
     RelationNotPending = 507,
     /// The relation is not active.
     RelationNotActive = 508,
-    /// Only relations of the other kind can do this: with a quota, or direct.
+    /// This needs the other kind of relation: one with a quota, or direct aid.
     RelationKindDiffers = 514,
     /// The offer is no longer open.
     OfferNotOpen = 512,
@@ -260,7 +260,7 @@ refusals! {
     QuotaFinal = 628,
     /// The relation already has the most open applications.
     ApplicationsFull = 635,
-    /// Quota of the first wallet was already taken over for this relation.
+    /// Quota of wallet 1.0 was already imported for this relation.
     QuotaImported = 633,
     /// The donor's available balance is too small.
     BalanceExceeded = 602,
@@ -268,9 +268,10 @@ refusals! {
     BelowFloor = 629,
     /// The donor's limits of direct aid are used up.
     DirectLimitReached = 634,
-    /// The whole quota is spent or held. A payment names the donor with this reason.
+    /// The whole quota is spent or held. A payment gives this as the reason for skipping a donor.
     QuotaUsedUp = 636,
-    /// The book of the donor's province does not cover the quota. A payment names the donor with this reason.
+    /// The book of the donor's province does not cover the quota. A payment gives this as the reason for
+    /// skipping a donor.
     QuotaUncovered = 639,
     /// The reduction is larger than the unused quota.
     QuotaExceeded = 603,

@@ -47,7 +47,8 @@ impl Stamp {
         if today.0 > self.0 { today } else { self.day().next().at_ms(minute as u64 * MINUTE_MS) }
     }
 
-    /// The same date and time this many months later. A date that the month lacks goes on into the next one.
+    /// The same date and time this many months later. A date beyond the end of that month overflows into the
+    /// next one.
     pub fn plus_months(self, months: u8) -> Stamp {
         let day = self.day();
         let month = (0..months).fold(self.month(), |month, _| month.next());

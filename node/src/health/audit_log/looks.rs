@@ -1,26 +1,26 @@
-//! Decides which looks at records get a line in the audit log.
+//! Decides which accesses to records get a line in the audit log.
 //!
-//! Programs look all day long: a gateway forecasts the bill of every patient. So the lines of a reader are
-//! limited. Each kind of look has a limit of its own, so that such work does not keep a clerk's look at a
-//! person from being named, even if both use one certificate.
+//! Programs read records all day: a gateway makes a dry run for every patient's bill. So each reader's lines
+//! are limited. Each kind of access has its own limit, so that such routine reads do not crowd out a clerk's
+//! lookup of a person, even if both use one certificate.
 
 use std::collections::{HashMap, HashSet};
 
-/// The period in which a reader's looks at the same records count as one, in milliseconds.
+/// The period in which a reader's accesses to the same records count as one, in milliseconds.
 pub(super) const PERIOD_MS: u64 = 10 * 60_000;
-/// The maximum number of looks of one kind that are named for a reader in such a period.
+/// The maximum number of accesses of one kind that are logged individually for a reader in one period.
 const MAX_NAMED_LOOKS: usize = 1_000;
 
-/// The way in which a reader has looked.
+/// The kind of an access.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum LookKind {
     /// A query for a person's records.
     Person,
     /// A query for one payment, hold or refund.
     Payment,
-    /// A forecast.
+    /// A dry run.
     Forecast,
-    /// A request that has one line, whomever it shows: a list, a stream, a result or a receipt.
+    /// A request that gets one line, however many persons it shows: a list, a stream, a result or a receipt.
     Request,
     /// An attempt that the certificate does not allow. A stolen key often shows first in this way.
     Forbidden,
@@ -38,7 +38,7 @@ impl LookKind {
     }
 }
 
-/// What each reader has looked at in one period.
+/// The records that each reader has accessed in one period.
 #[derive(Debug, Default)]
 pub(super) struct Looks {
     period: u64,
@@ -46,7 +46,7 @@ pub(super) struct Looks {
 }
 
 impl Looks {
-    /// Counts a look. Returns its description, if it needs a line.
+    /// Counts an access. Returns its description, if it needs a line.
     pub(super) fn count(&mut self, period: u64, who: &str, kind: LookKind, subject: &str) -> Option<String> {
         if self.period != period {
             *self = Looks { period, subjects: HashMap::new() };

@@ -1,10 +1,10 @@
-//! The signed end of the audit log: the node's signature over the place and the hash of a line.
+//! The signed end of the audit log: the node's signature over the position and the hash of a line.
 //!
-//! The hash covers all lines before it. So nobody who lacks the key can write these lines anew or cut them off
-//! unnoticed, and nobody at all once a copy of the signed end has left the machine.
+//! The hash covers all earlier lines. So they cannot be rewritten or truncated unnoticed without the key, and
+//! not even with the key once a copy of the signed end has left the machine.
 //!
-//! The key is the one that signs the ledger's heads, and the text has their format. Its first line names the
-//! node and a day, so that it is never taken for a head of the ledger:
+//! The key is the one that signs the ledger's tree heads, and the text has their format. Its first line names
+//! the node and a day, so that it is never mistaken for a tree head:
 //!
 //! ```text
 //! gongji/01a2018f-7c1e-7000-8000-000000000001/32000001/trail/2026-12-21
@@ -22,21 +22,22 @@ use state::files;
 use std::fmt;
 use std::path::{Path, PathBuf};
 
-/// The file in the data directory with the node's secret key. Another key would be another witness.
+/// The file in the data directory with the node's secret key, which is its identity as a witness.
 pub(crate) const SECRET_FILE: &str = "witness.key";
-/// The folder of signed ends in the data directory. That of the trail has only lines, for those who collect it.
+/// The folder of signed ends in the data directory. It is separate, so that log collectors find only log
+/// lines in the audit log's folder.
 pub(super) const ENDS_FOLDER: &str = "trail-ends";
 /// The extension of their files.
 const EXTENSION: &str = "end";
 /// The separator between the key's name and the day.
 const SEPARATOR: &str = "/trail/";
 
-/// A line of the trail that a node has signed.
+/// A line of the audit log that a node has signed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SignedEnd {
-    /// The ledger, as in its heads.
+    /// The name of the ledger, as in its tree heads.
     origin: String,
-    /// The node whose trail it is.
+    /// The node whose audit log it is.
     pub node: u64,
     /// The day of the line's file.
     pub day: String,
@@ -71,7 +72,7 @@ impl SignedEnd {
         })
     }
 
-    /// True if one of these keys is that of the trail's node, and has signed.
+    /// True if this end has a valid signature by its node, whose key must be among `keys`.
     pub fn is_signed_by(&self, keys: &[WitnessKey]) -> bool {
         let SignedHead { head, signatures } = &self.signed;
         let name = format!("{}/{}", self.origin, self.node);
@@ -87,7 +88,8 @@ impl SignedEnd {
         Ok(read_secret(data_dir, &self.origin, self.node)?.map(|secret| secret.key().clone()))
     }
 
-    /// True if the trail in a data directory has the signed line at its place. Fails if it cannot be read.
+    /// True if the audit log in a data directory has the signed line at its position. Fails if it cannot be
+    /// read.
     pub fn is_in(&self, data_dir: &Path) -> Result<bool, Fault> {
         let path = day_file(&data_dir.join(FOLDER), &self.day);
         let bytes = match files::salvage(&path) {
@@ -132,8 +134,8 @@ pub(super) enum EarlierEnd {
     Contradicts,
 }
 
-/// Checks the end that was signed before the node's start. One that does not fit is set aside, because the next
-/// signature would otherwise vouch for a changed trail and leave no trace.
+/// Checks the end that was signed before the node's start. If it does not match, it is kept in a separate
+/// file, because the next signature would otherwise vouch for a changed audit log and leave no trace.
 pub(super) fn check_earlier_end(data_dir: &Path, time: u64) -> Result<EarlierEnd, Fault> {
     let path = latest_end_file(data_dir);
     let Some(text) = files::read(&path)? else { return Ok(EarlierEnd::Missing) };

@@ -56,7 +56,8 @@ impl Survivor {
 /// Creates a new cluster from the data directories of stopped nodes, or only inspects them. Fails if
 /// something is damaged in all of them, a file cannot be read or written, or a directory is in use.
 ///
-/// `panicked_entry` is left out with all later entries. That fails if a node has applied it, or if this program can.
+/// `panicked_entry` is left out with all later entries. That fails if a node has applied the entry, or if
+/// this program can apply it.
 pub fn recover(
     old: &[PathBuf],
     founder: &Founder,
@@ -65,7 +66,7 @@ pub fn recover(
 ) -> Result<(RecoveryReport, Option<NewCluster>), Fault> {
     let mut survivors: Vec<Survivor> = Vec::new();
     for path in old {
-        // A missing path equals no survivor's, and is reported when it is opened.
+        // A missing path matches no survivor here, and is reported when it is opened.
         let real_path = path.canonicalize().ok();
         if survivors.iter().any(|survivor| survivor.dir.path.canonicalize().ok() == real_path) {
             return Err(Fault::config(
@@ -193,7 +194,7 @@ fn recover_into(
     Ok((report, Some(founded)))
 }
 
-/// Fails if the backups have more of a cluster's log than the survivors, or may have.
+/// Fails if the backups reach further in a cluster's log than the survivors, or have no file of that cluster.
 fn check_archives(founder: &Founder, cluster: &str, last: u64) -> Result<(), Fault> {
     match founder.archived.as_ref().map(|archived| archived.get(cluster)) {
         Some(None) => {

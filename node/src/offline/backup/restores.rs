@@ -21,7 +21,7 @@ use uuid::Uuid;
 /// The file with the earlier restores.
 pub(super) const RESTORES: &str = "RESTORES";
 
-/// A jump of the log from one cluster to the next.
+/// A restore: the jump of the log index from the old cluster to the new one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Restore {
     /// The last log index that was kept.

@@ -22,7 +22,6 @@ use tokio::time::Instant;
 
 /// The largest difference between a right clock and the median.
 pub const MAX_CLOCK_SKEW: Duration = Duration::from_secs(10);
-/// The interval of the comparisons.
 const COMPARE_INTERVAL: Duration = Duration::from_secs(2);
 /// The shortest interval of the comparisons, when one is needed early.
 const MIN_COMPARE_INTERVAL: Duration = Duration::from_millis(200);
@@ -30,9 +29,9 @@ const MIN_COMPARE_INTERVAL: Duration = Duration::from_millis(200);
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(2);
 /// The timeout for a voter's response, unless half an election timeout is shorter.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
-/// The largest age of a comparison when an entry is stamped.
+/// The maximum age of a clock comparison that is used to timestamp an entry.
 const MAX_COMPARISON_AGE: Duration = Duration::from_secs(6);
-/// A clock that jumps by more than this was set, and is compared again.
+/// A larger jump means that somebody has set the clock, and forces a new comparison.
 const MAX_CLOCK_JUMP_MS: u64 = 1_000;
 
 /// This node's clock, and its comparisons with the voters' clocks.
@@ -71,7 +70,7 @@ pub(super) struct Comparison {
     skew_ms: i64,
     /// True if a majority of the voters has reported its time since this node started.
     has_quorum: bool,
-    /// False if two clocks differ and no majority has agreed since this node started.
+    /// False if the two middle clocks disagree and no majority has agreed on a time since this node started.
     pub is_certain: bool,
     /// The offset of each other voter from the median, in milliseconds.
     voter_skews: BTreeMap<NodeId, i64>,
@@ -104,12 +103,12 @@ fn median(mut numbers: Vec<u64>) -> Option<u64> {
     numbers.get(numbers.len().checked_sub(1)? / 2).copied()
 }
 
-/// The time that counts among several clocks.
+/// The median of several clocks, which is taken as the right time.
 #[derive(Debug, PartialEq, Eq)]
 struct MedianClock {
     /// Its offset from this node's clock, in milliseconds.
     offset_ms: i64,
-    /// False if the clocks themselves do not decide, so that the last known time has done so.
+    /// False if the clocks did not agree, so that the last known time was used instead or to break the tie.
     is_agreed: bool,
 }
 
@@ -234,7 +233,8 @@ impl Consensus {
         let responses: Vec<VoterTime> =
             futures::future::join_all(probes).await.into_iter().flatten().collect();
 
-        // Most responses must say that this node was removed, because a single node could be wrong or stolen.
+        // Most responses must say that this node was removed, because a single node could be wrong or
+        // compromised.
         if responses.iter().filter(|response| response.removed).count() * 2 > responses.len() {
             self.removed.send_replace(true);
         }
@@ -252,7 +252,7 @@ impl Consensus {
         };
         let reference = difference(last_known, reading.extrapolate());
         let MedianClock { offset_ms, is_agreed } = if agreed.is_some() && !has_majority {
-            // Without a majority, the last time that the voters agreed on counts.
+            // Without a majority, extrapolates the last time that the voters agreed on.
             MedianClock { offset_ms: reference, is_agreed: false }
         } else {
             median_clock(offsets, reference)

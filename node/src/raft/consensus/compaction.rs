@@ -8,7 +8,6 @@ use std::convert::Infallible;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-/// The interval of the checks.
 const COMPACTION_INTERVAL: Duration = Duration::from_secs(1);
 /// The number of samples of the apply rate. They span one minute.
 const RATE_SAMPLES: usize = 61;

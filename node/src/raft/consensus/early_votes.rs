@@ -15,7 +15,7 @@ use openraft::async_runtime::WatchReceiver;
 use std::convert::Infallible;
 use std::time::Duration;
 
-/// The time after which a candidate stops waiting for its own disk. A sound one has synced the vote by then.
+/// How long a candidate waits for its own sync before it asks for votes early. A healthy disk is faster.
 const EARLY_REQUEST_DELAY: Duration = Duration::from_millis(20);
 
 impl Consensus {

@@ -27,7 +27,8 @@ use tokio::time::{sleep, timeout};
 const PRE_VOTE_JITTER: Duration = Duration::from_millis(150);
 /// The time for the messages of an election.
 const ELECTION_MESSAGE_TIME: Duration = Duration::from_millis(400);
-/// The number of failed calls after which a leader counts as down. The first one may have used a dead connection.
+/// The number of failed calls after which a leader counts as down. The first call may have used a dead
+/// connection.
 const MAX_FAILED_PROBES: usize = 3;
 
 /// A node's vote, and the moment at which it was cast or the leader's last message renewed it.
@@ -114,8 +115,9 @@ impl Consensus {
         }
     }
 
-    /// The time for which a leader may be silent. A leader sends nothing while it syncs the folder for a new file of its log.
-    /// If this node's disk is so slow that such a sync can outlast the lease, it would do no better, and waits longer.
+    /// How long the leader may be silent before this node campaigns. A leader sends nothing while it syncs
+    /// the folder for a new log file. If such a sync could outlast the lease on this node's own disk, this
+    /// node would lead no better, so it waits longer.
     fn patience_with_leader(&self) -> Duration {
         let sync_time = self.usual_sync_time().min(MAX_SYNC_TIME);
         if sync_time < self.election_timeout { self.lease() } else { self.lease() + sync_time * 2 }

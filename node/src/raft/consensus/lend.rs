@@ -12,7 +12,8 @@ impl Consensus {
         let Promise { term, node, last } = self.log.promise();
         let ends_with_own_entry =
             node == self.node && last.is_some_and(|last| last.term == term && last.node == node);
-        // A leader may still commit any of its entries, with an acknowledgement that the peer has sent before.
+        // A leader may still commit any of its entries, by counting an acknowledgement that the peer sent
+        // before the damage.
         let durable = if is_leader { last } else { self.log.committed_id() };
         let (membership, history) = self.encoded_memberships();
         pb::DescribeLogResponse {
@@ -26,7 +27,7 @@ impl Consensus {
         }
     }
 
-    /// The last entries with these indexes, as far as this node has them. It may block.
+    /// Reads the last available entries of `wanted` for a peer's repair. It may block.
     pub(crate) fn lend_entries(&self, wanted: RangeInclusive<u64>) -> pb::GetEntriesResponse {
         self.log.lend(wanted)
     }

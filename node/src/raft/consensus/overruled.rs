@@ -1,7 +1,8 @@
-//! Notices a leader whose log lacks an entry that this node has applied.
+//! Detects a leader whose log lacks an entry that this node has applied. The node is then *overruled*, and
+//! stops.
 //!
-//! That happens only if a majority of the voters has lost an acknowledged entry. openraft takes everything up to its
-//! commit index for equal to the leader's log without looking, so the check comes before it sees the message.
+//! That happens only if a majority of the voters has lost an acknowledged entry. openraft assumes that its
+//! log matches the leader's up to the commit index, so this check runs before openraft sees the message.
 
 use super::Consensus;
 use crate::raft::promises::Promise;
@@ -12,7 +13,7 @@ use openraft::raft::AppendEntriesRequest;
 use state::LogId;
 
 impl Consensus {
-    /// Refuses the request of such a leader, and stops the node.
+    /// Refuses a request that conflicts with an applied entry, and stops the node.
     pub(super) fn check_history(
         &self,
         request: &AppendEntriesRequest<TypeConfig>,
@@ -33,8 +34,9 @@ impl Consensus {
         Err(types::invalid("an append request", Fault::Overruled { index: other.index }.without_hint()))
     }
 
-    /// Takes the last entry that this node has applied as a promise of the only voter, whose disk has committed it. Promises are
-    /// not stored, so a learner that has restarted would otherwise let that voter use the index again.
+    /// If the cluster has a single voter, records the last applied entry as that voter's promise, since its
+    /// disk has committed the entry. Promises are not stored, so a restarted learner would otherwise let that
+    /// voter reuse the index.
     pub(crate) fn recall_promise_of_only_voter(&self) {
         let applied = self.raft.metrics().borrow_watched().last_applied;
         let Some(last) = applied.as_ref().map(types::from_raft_log_id) else { return };
@@ -47,7 +49,7 @@ impl Consensus {
         }
     }
 
-    /// Waits until the cluster has overruled this node, and tells the members.
+    /// Waits until the leader contradicts an applied entry, and tells the members.
     pub(crate) async fn overruled(&self) -> Fault {
         let mut overruled = self.overruled.subscribe();
         // The sender is in `self`, so the channel stays open.
@@ -57,7 +59,7 @@ impl Consensus {
     }
 }
 
-/// True if no log has both entries, because the one of the later leader does not come later.
+/// True if the entries cannot be in the same log: `id` is from a later leader, but its index is not higher.
 fn replaces(id: LogId, applied: LogId) -> bool {
     id > applied && id.index <= applied.index
 }

@@ -89,7 +89,7 @@ impl Consensus {
     pub async fn on_append(&self, body: &[u8]) -> Result<Vec<u8>, Status> {
         let request = self.decode_and_validate(body).await?;
         let result = self.raft.append_entries(request).await.map_err(stopped)?;
-        // The answer to a heartbeat does not wait for the disk.
+        // A heartbeat needs no sync, so it would hide a hung disk.
         if self.sync_progress().is_pending && self.log.progress.unchanged_for() >= MAX_SYNC_TIME {
             return Err(Status::unavailable("this node's disk hangs"));
         }
@@ -103,7 +103,8 @@ impl Consensus {
         self.check_vote(WHAT, decoded.vote, decoded.last).await?;
         self.check_candidate(WHAT, decoded.last)?;
         if kind == VoteKind::PreVote && self.log.progress.unsynced_vote.borrow().is_some() {
-            // openraft would grant it right after the sync, and so end the election that this vote is about to decide.
+            // openraft would grant the pre-vote right after the sync, and so abort the election that the
+            // pending vote is about to decide.
             return Err(Status::unavailable("this node is voting in an election"));
         }
         // The message does not say which leader has handed over. Any lease may end for it, because no read relies on one.

@@ -19,7 +19,6 @@ use openraft::errors::{LinearizableReadError, RaftError};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// The timeout for a voter's response.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl Consensus {

@@ -17,9 +17,9 @@ use tokio::time::sleep;
 
 /// The bytes that are read in one step.
 const STEP_BYTES: u64 = 256 << 10;
-/// The number of filler records that are written at once. Entries can be appended between two such runs.
+/// The number of filler records that are written under one lock. Entries can be appended between such
+/// batches.
 const FILLER_RECORDS: usize = 500;
-/// The interval at which a purge is checked.
 const PURGE_POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// The number of checks after which a purge counts as failed.
 const MAX_PURGE_POLLS: usize = 50;
@@ -80,7 +80,8 @@ impl Consensus {
         Ok(false)
     }
 
-    /// Makes raft-log begin another file, by filling this one with copies of the vote. raft-log has no call for that.
+    /// Makes raft-log start a new file, by filling this one with copies of the vote. raft-log has no API to
+    /// rotate files.
     fn close_file(&self, path: &Path) -> io::Result<()> {
         let is_last = || self.log_files().last().is_some_and(|(last, _)| last == path);
         while is_last() {
@@ -95,7 +96,7 @@ impl Consensus {
         Ok(())
     }
 
-    /// Writes the copy of the vote again if it is damaged. Returns that damage.
+    /// Rewrites the copy of the vote if it is damaged. Returns the damage that was found.
     pub(crate) fn repair_vote_copy(&self) -> Result<Option<Fault>, Fault> {
         self.log.vote_copy.repair()
     }

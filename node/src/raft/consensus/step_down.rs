@@ -14,14 +14,14 @@ use std::convert::Infallible;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-/// The interval of the checks.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// The shortest time without progress after which a leader steps down. The largest entries take over a second.
 const STALL_TIMEOUT: Duration = Duration::from_secs(3);
-/// The number of syncs for which a checkpoint keeps the journal busy. A leader gets so much more time.
+/// The number of syncs for which a checkpoint keeps the journal busy. Their time is added to the stall
+/// timeout.
 const JOURNAL_SYNCS: u32 = 3;
-/// The shortest time without a call from a voter after which it counts as unable to call. Each voter asks all
-/// others for their clocks at least twice in this time.
+/// The minimum time without a call from a voter after which the voter counts as unable to reach this node.
+/// Each voter asks all others for their clocks at least twice in this time.
 const INBOUND_TIMEOUT: Duration = Duration::from_secs(7);
 
 /// The observations of a leader about its own progress.
@@ -30,7 +30,7 @@ struct LeaderProgress {
     applied: u64,
     /// The last time at which the leader had applied a new entry, or had no committed one to apply.
     last_progress: Instant,
-    /// For each other voter, whether it acknowledges the heartbeats, and the time since which that has been so.
+    /// For each other voter: whether it acknowledges heartbeats, and when that last changed.
     responsive: BTreeMap<NodeId, (bool, Instant)>,
 }
 
@@ -88,7 +88,7 @@ impl Consensus {
             };
 
             let next = self.transfer_leadership(Some(next), self.lease()).await;
-            // Logging comes last, because the log may lie on the disk that hangs.
+            // Logs last, because the process log may be on the hung disk.
             tracing::warn!(?next, "this node gives up the lead, because {why}");
             progress = LeaderProgress::new();
         }
@@ -109,8 +109,8 @@ impl Consensus {
         (is_still_stalled && next.applied > now.applied).then_some(next.node)
     }
 
-    /// True if a majority of the voters has not called this leader for long. It may still have a quorum, through those of
-    /// them that it can call.
+    /// True if a majority of the voters has not called this leader for a long time. The leader may still have
+    /// a quorum, if its outgoing calls work.
     fn is_unreachable(&self, status: &RaftStatus, progress: &LeaderProgress) -> bool {
         let last_calls = self.last_calls.lock();
         let max_silence = INBOUND_TIMEOUT.max(self.lease() * 2);

@@ -11,15 +11,17 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 use tokio::time::timeout;
 
-/// A voter that can lead. The best one is the greatest.
+/// A voter that can lead. The best candidate compares greatest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Successor {
-    /// Its last applied entry. A voter whose disk has just begun to hang still calls itself fit, but falls behind.
+    /// Its last applied index. A voter whose disk has just begun to hang still reports itself fit, but falls
+    /// behind.
     pub applied: u64,
     pub node: NodeId,
 }
 
-/// True if a voter's own word, its clock and its links let it lead. One that is cut off may only lack a leader that works.
+/// True if a voter reports itself fit, reaches a majority and has a correct clock. `CutOff` is accepted,
+/// because the cause may be the current leader.
 fn can_lead(response: &NodeStatusResponse, voters: &BTreeSet<NodeId>, now: Stamp) -> bool {
     let reachable = voters.iter().filter(|voter| !response.unreachable.contains(voter));
     matches!(response.fitness(), Fitness::Unspecified | Fitness::Fit | Fitness::CutOff)
@@ -48,7 +50,8 @@ impl Consensus {
         futures::future::join_all(candidates.map(ask)).await.into_iter().flatten().max()
     }
 
-    /// Transfers leadership to a voter, or to the best one, which campaigns without waiting for the lease. Returns the new leader.
+    /// Transfers leadership to the voter `to`, or else to the best candidate, which campaigns without waiting
+    /// for the lease. Returns the new leader.
     ///
     /// Fails if there is no new leader after `patience`. Then an ordinary election follows.
     pub async fn transfer_leadership(

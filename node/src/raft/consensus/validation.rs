@@ -15,13 +15,12 @@ use std::time::Duration;
 
 /// The longest time by which an entry's timestamp may be ahead of the voters' clocks.
 const MAX_STAMP_AHEAD: Duration = Duration::from_secs(60);
-/// The same limit after a start, while two clocks differ and no third one decides. This node's
-/// own clock may be the wrong one.
+/// The same limit after a start, while two clocks disagree and no third breaks the tie. This node's own clock
+/// may be the wrong one.
 const MAX_STAMP_AHEAD_UNCERTAIN: Duration = Duration::from_secs(3_600);
 /// The highest term that a node without a cluster accepts.
 const MAX_FIRST_TERM: u64 = u64::MAX / 2;
 
-/// The timestamp of a log entry.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct EntryStamp {
     stamp: Stamp,
@@ -42,7 +41,7 @@ impl Consensus {
         let highest = log_ids.map(types::from_raft_log_id).max_by_key(|log_id| log_id.term);
         self.check_vote(WHAT, vote, highest).await?;
 
-        // This is none after the largest index, which no entry can follow.
+        // `next` is `None` if the index overflows, so that any further entry is refused.
         let mut next = request.prev_log_id.as_ref().map_or(Some(0), |previous| previous.index.checked_add(1));
         let mut stamps = Vec::new();
         for entry in &request.entries {

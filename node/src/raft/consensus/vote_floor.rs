@@ -18,10 +18,9 @@ use state::LogId;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// The timeout for a peer's response.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The log that a node must have before it votes as usual.
+/// The entry that a restored node must reach to vote normally.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) enum VoteFloor {
     /// There is no restriction: the data directory is no copy, or the node has caught up.
@@ -37,7 +36,7 @@ pub(super) enum VoteFloor {
 struct PeerLog {
     log: Promise,
     memberships: Memberships,
-    /// True if it may have lost the same entries as this node.
+    /// True if the peer may be restored from a copy, too.
     may_be_copy: bool,
 }
 
@@ -71,8 +70,8 @@ impl Consensus {
         *floor != VoteFloor::Reached
     }
 
-    /// Asks the other voters for the floor. Returns true once it is known. From then on, this node follows no
-    /// leader that it may have voted out before the copy replaced its disk.
+    /// Asks the other voters for the floor, and returns true once it is known. Adopts their highest vote, so
+    /// as to follow no leader that this node voted out before the restore.
     pub async fn find_vote_floor(&self) -> bool {
         let ours = self.log.promise();
         let logs = match self.query_quorum_logs().await {
@@ -86,7 +85,7 @@ impl Consensus {
         let last = logs.iter().filter_map(|log| log.last).max();
 
         if (term, node) > (ours.term, ours.node) {
-            // The node may have cast this vote and lost it. It casts it again locally, which binds only itself.
+            // The node may have cast this vote and lost it. Repeating it locally restricts only this node.
             let vote = VoteBytes { term, node, committed: false };
             let last_log_id = last.max(ours.last).map(types::to_raft_log_id);
             let leadership_transfer_from = self.raft.with_raft_state(|state| *state.vote_ref()).await.ok();
@@ -139,10 +138,10 @@ impl Consensus {
         memberships
     }
 
-    /// Returns the votes and last entries of so many nodes that one of them has each committed entry that this node
-    /// may have acknowledged. If too few have responded, the error has the silent ones.
+    /// Returns the votes and last entries of enough peers to cover every committed entry that this node may
+    /// have acknowledged. If too few respond, the error lists the peers that have not.
     async fn query_quorum_logs(&self) -> Result<Vec<Promise>, BTreeSet<NodeId>> {
-        // The copy's memberships may be old, too.
+        // The memberships in a copied data directory may be stale, too.
         let mut memberships = self.memberships();
         loop {
             let asked = memberships.members();

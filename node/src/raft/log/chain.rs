@@ -1,9 +1,9 @@
-//! Finds the entries that precede a given one, among runs from any logs.
+//! Reconstructs the log that ends in a given entry, from runs of intact entries of any nodes' logs.
 //!
-//! Two facts of Raft identify them. A leader writes one entry at each index, so its earlier entries precede its later
-//! ones. And logs that share an entry share all entries before it. An entry therefore belongs to the chain if its
-//! leader also wrote a later entry of the chain, or if a later entry of its run belongs to it. No other entry is taken,
-//! because a lost record may have truncated it.
+//! Two properties of Raft identify its entries. A leader writes one entry at each index, so its earlier
+//! entries precede its later ones. And logs that share an entry share all entries before it. An entry
+//! therefore belongs to the chain if its leader also wrote a later entry of the chain, or if a later entry of
+//! its run belongs to the chain. No other entry is taken, because a lost record may have truncated it.
 
 use super::salvage::{EntryLocation, NewLog, Run};
 use state::LogId;
@@ -16,19 +16,19 @@ pub(in crate::raft) struct Chain {
     /// The entries up to this one are not needed.
     purged: Option<LogId>,
     committed: Option<LogId>,
-    /// The ids that are certain, by index. Some have no readable entry.
+    /// The log ids that are known to belong to the chain, by index. Some have no readable entry.
     ids: BTreeMap<u64, LogId>,
     entries: BTreeMap<u64, EntryLocation>,
 }
 
-/// A log does not contain an entry that is committed.
+/// The error if a log lacks a committed entry.
 #[derive(Debug, PartialEq, Eq)]
 pub(in crate::raft) struct Conflict {
     pub index: u64,
 }
 
 impl Chain {
-    /// Begins the chain that ends in `last`, and must contain some committed entries.
+    /// Starts the chain that ends in `last`. Fails if that log cannot contain all `committed` entries.
     pub fn new(last: Option<LogId>, committed: &[LogId], purged: Option<LogId>) -> Result<Chain, Conflict> {
         let ids = last.into_iter().map(|id| (id.index, id)).collect();
         let newest = committed.iter().copied().max();
@@ -46,13 +46,14 @@ impl Chain {
         if *self.ids.entry(id.index).or_insert(id) == id { Ok(()) } else { Err(Conflict { index: id.index }) }
     }
 
-    /// True if the leader of an entry also wrote the next certain one.
+    /// True if the entry's leader also wrote the chain's next confirmed entry.
     fn contains(&self, id: LogId) -> bool {
         let next = self.ids.range(id.index..).next();
         next.is_some_and(|(_, next)| (next.term, next.node) == (id.term, id.node))
     }
 
-    /// Takes the entries that belong to the chain from some runs. Returns true if it has learned something.
+    /// Adds those entries of `runs` that belong to the chain. Returns true if the chain has gained an entry
+    /// or a log id.
     pub fn extend<'a>(&mut self, runs: impl Iterator<Item = &'a Run> + Clone) -> Result<bool, Conflict> {
         let known = |chain: &Chain| chain.ids.len() + chain.entries.len();
         let at_first = known(self);
@@ -76,8 +77,8 @@ impl Chain {
         run.anchor.flatten().map_or(Ok(()), |anchor| self.confirm(anchor))
     }
 
-    /// The series of indexes without an entry, from the last to the first. That before the log of a restored cluster is far too
-    /// long to be walked through.
+    /// The ranges of missing indexes, from the last to the first. The gap before the log of a restored
+    /// cluster is far too long to iterate index by index.
     fn holes(&self) -> impl Iterator<Item = RangeInclusive<u64>> {
         let first = self.purged.map_or(0, |id| id.index + 1);
         let end = self.ids.keys().next_back().map_or(0, |last| last + 1);
@@ -92,12 +93,12 @@ impl Chain {
         self.holes().map(|hole| (hole.end() - hole.start() + 1) as usize).sum()
     }
 
-    /// The last series of missing entries.
+    /// The last range of missing indexes.
     pub fn last_hole(&self) -> Option<RangeInclusive<u64>> {
         self.holes().next()
     }
 
-    /// The log after the last hole, which the state must have passed.
+    /// The log after the last gap, whose entries must be applied already.
     pub fn into_log(mut self) -> NewLog {
         let after_hole = self.last_hole().and_then(|hole| self.ids.range(*hole.end()..).next());
         let purged = after_hole.map(|(_, id)| *id).or(self.purged);

@@ -1,7 +1,8 @@
 //! Group commit: on a slow disk, all entries that arrive during a sync share the next one.
 //!
-//! raft-log gives each append a sync of its own, which is quickest on a sound disk. On a slow one, an entry would wait
-//! for the syncs of all entries before it. Here it waits for the present sync and for its own.
+//! raft-log gives each append a sync of its own, which is quickest on a healthy disk. On a slow disk, an
+//! entry would wait for the syncs of all entries before it. With group commit, it waits only for the current
+//! sync and for its own.
 
 use super::progress::LogProgress;
 use super::{LogGuard, StoredTypes, promise_of, write};
@@ -16,14 +17,15 @@ use std::{fmt, io, mem};
 
 /// The sync time from which entries share their syncs.
 const MIN_SYNC_TIME: Duration = Duration::from_millis(50);
-/// The pause between two shared syncs is the sync time divided by this. Callers that the first one has answered send
-/// their next transactions in this pause. Otherwise, they would just miss each sync, and wait twice as long.
+/// The pause between two shared syncs is the sync time divided by this. Clients that got their answers after
+/// the first sync send their next transactions in this pause. Otherwise, they would just miss each sync, and
+/// wait twice as long.
 const PAUSE_DIVISOR: u32 = 10;
 const MAX_PAUSE: Duration = Duration::from_millis(200);
 
 /// The appends that wait for a shared sync.
 pub(super) struct GroupCommit {
-    /// The task that waits for the sync must not keep the log open.
+    /// Weak, so that the task that waits for the sync does not keep the log open.
     log: Weak<DiskLock<RaftLog<StoredTypes>>>,
     folder: Arc<Path>,
     progress: Arc<LogProgress>,
@@ -55,7 +57,8 @@ impl GroupCommit {
         }
     }
 
-    /// Extends the callback of another sync that begins now, so that it completes the waiting appends first.
+    /// Wraps the callback of an unrelated sync that begins now, so that this sync also completes the waiting
+    /// appends, first.
     pub(super) fn take_along(&self, on_flushed: SyncCallback) -> SyncCallback {
         let Some(complete_waiting) = self.take() else { return on_flushed };
         Box::new(move |result| {
@@ -81,7 +84,8 @@ impl GroupCommit {
         let Some(log) = self.log.upgrade() else { return };
         let log = log.write();
         let Some(on_flushed) = self.take() else { return };
-        // If the sync cannot begin, its callback is dropped. The appends must hear that error, too.
+        // If the sync cannot begin, its callback is dropped. It is shared so that the appends still get the
+        // error.
         let shared = Arc::new(Mutex::new(Some(self.progress.track_sync(on_flushed))));
         let complete = move |result| {
             let on_flushed = shared.lock().take();
@@ -102,7 +106,7 @@ impl fmt::Debug for GroupCommit {
     }
 }
 
-/// The result of a sync, for one more append.
+/// Clones the result of a sync, since `io::Error` is not `Clone`.
 fn copy_of(result: &io::Result<()>) -> io::Result<()> {
     result.as_ref().copied().map_err(|error| io::Error::new(error.kind(), error.to_string()))
 }

@@ -1,4 +1,4 @@
-//! Describes a log, and reads its entries, for a peer that repairs its own. The log may be damaged, too.
+//! Serves this node's log, even if it is damaged, to a peer that repairs its own log.
 
 use super::salvage::{Run, Salvage};
 use super::{LogStore, MAX_READ_BYTES, StoredEntry};
@@ -9,12 +9,14 @@ use proto::v1 as pb;
 use state::LogId;
 use std::ops::RangeInclusive;
 
-/// The number of bytes after which a response takes no further run.
+/// The response size from which no further run of entries is added.
 const MAX_RESPONSE_BYTES: usize = 4 * MAX_READ_BYTES;
 
-/// Encodes the last of some consecutive entries, which come from the last to the first. `anchor` precedes the first one.
+/// Encodes the newest entries of `backwards`, down to index `first` or to the size limit. `anchor` precedes
+/// its oldest entry.
 ///
-/// The run has at least two entries, because the peer may need the later one only to recognize the other.
+/// The size limit applies only from two entries on, because the peer may need the later entry just to
+/// identify the earlier.
 fn encode_run(mut backwards: impl Iterator<Item = Entry>, anchor: Option<LogId>, first: u64) -> pb::EntryRun {
     let mut run = pb::EntryRun::default();
     let mut bytes = 0;
@@ -37,7 +39,7 @@ fn encode_run(mut backwards: impl Iterator<Item = Entry>, anchor: Option<LogId>,
 }
 
 impl LogStore {
-    /// The last entries with these indexes, as far as they can be read.
+    /// Reads the last entries of `wanted`, as far as they are readable.
     pub(in crate::raft) fn lend(&self, wanted: RangeInclusive<u64>) -> pb::GetEntriesResponse {
         // One lock for all entries, so that no truncation comes between them.
         let log = self.log.read();
@@ -56,7 +58,7 @@ impl LogStore {
 }
 
 impl Salvage {
-    /// The last entries with these indexes in each run.
+    /// Reads the last entries of `wanted` from each intact run.
     pub fn lend(&self, wanted: RangeInclusive<u64>) -> pb::GetEntriesResponse {
         let mut runs = Vec::new();
         let mut bytes = 0;

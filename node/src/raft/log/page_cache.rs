@@ -1,7 +1,7 @@
 //! Keeps the log's files out of the operating system's page cache.
 //!
-//! The log has its own cache for recent entries, and older ones are rarely read. Their pages would evict those of the
-//! ledger's records, and each write would need a page that was not used for long.
+//! The log has its own cache for recent entries, and older entries are rarely read. Cached log pages would
+//! evict the pages of the ledger's records, and each write would have to allocate a cold page.
 
 use rustix::fs::{Advice, fadvise};
 use std::fs::File;
@@ -10,12 +10,12 @@ use std::num::NonZero;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-/// The bytes that are written between two releases.
+/// The number of bytes written between two evictions from the page cache.
 const RELEASE_INTERVAL_BYTES: usize = 4 << 20;
 /// The end of the open file stays resident, because the next write would have to read its page again.
 const RESIDENT_TAIL_BYTES: u64 = 256 << 10;
 
-/// Counts the bytes that were written since the last release.
+/// Evicts the log's pages after every few megabytes written.
 #[derive(Debug, Default)]
 pub(super) struct PageCacheAdvisor(AtomicUsize);
 

@@ -1,4 +1,4 @@
-//! The facts about the log that can be read without its lock, which a disk that hangs may hold for ever.
+//! The log's status that can be read without its lock, which may be held for ever if the disk hangs.
 
 use crate::health::fitness::WorkProgress;
 use crate::raft::promises::Promise;
@@ -12,10 +12,10 @@ use tokio::time::Instant;
 
 /// The number of the last syncs whose median is the usual sync time.
 const RECENT_SYNCS: usize = 5;
-/// The time without a sync after which the last ones say nothing about the disk.
+/// The idle time after which the recorded sync times are stale.
 const MAX_SAMPLE_AGE: Duration = Duration::from_secs(60);
 
-/// The end of the log, and its syncs.
+/// The log's end, and statistics about its syncs.
 #[derive(Debug, Default)]
 pub(in crate::raft) struct LogProgress {
     /// The vote and the last entry. It is set before each sync, so it has everything that was acknowledged.

@@ -1,8 +1,9 @@
 //! Reads the intact records of a damaged Raft log, and replaces it by a new one.
 //!
-//! raft-log itself refuses a log with one damaged record. A *run* is a series of intact records. The last run shows
-//! how the log ends, if it has an entry, a truncation or the head of a file, and reaches the last synced entry. The vote
-//! comes from its copy. `chain` finds the entries of the new log, and `node/src/raft/log_repair.rs` fetches the lost ones.
+//! raft-log itself refuses a log with one damaged record. A *run* is a series of intact records. The end of
+//! the log is known if the last run has an entry, a truncation or a file header, and reaches the last synced
+//! entry. The vote comes from its second copy. `chain` finds the entries of the new log, and
+//! `node/src/raft/log_repair.rs` fetches the lost ones.
 //!
 //! ```text
 //! old log   1 2 3 ✗ 5 6 7 8     two runs
@@ -32,9 +33,9 @@ use std::sync::Arc;
 
 /// The folder in which a new log is written, beside the old one.
 const STAGING_DIR: &str = "mended";
-/// The file in that folder which says that the new log is complete.
+/// The file in the staging folder that marks the new log as complete.
 const COMPLETE_MARKER: &str = "COMPLETE";
-/// The file in that folder with the entries of other nodes.
+/// The file in the staging folder with the entries fetched from peers.
 const BORROWED_FILE: &str = "borrowed";
 /// The unit in which a file with a bad sector is read.
 const BLOCK_BYTES: usize = 4 << 10;
@@ -55,12 +56,13 @@ pub struct EntryLocation {
 /// A series of intact records.
 #[derive(Debug, Default)]
 pub(in crate::raft) struct Run {
-    /// The run has all entries after this one. `Some(None)` says that it has all from the beginning of the log, and
-    /// `None` that it does not show how the log ends.
+    /// The run has all entries after this log id. `Some(None)` means all entries from the beginning of the
+    /// log, and `None` that the run has no record that shows its position.
     pub anchor: Option<Option<LogId>>,
     pub entries: BTreeMap<u64, EntryLocation>,
     committed: Option<LogId>,
-    /// The last membership in the run. A later record commits only this one, because a lost record may have truncated others.
+    /// The run's last membership. Later records can commit only this one, because a lost record may have
+    /// truncated earlier ones.
     membership: Option<RaftLogId>,
 }
 
@@ -74,14 +76,14 @@ impl Run {
 #[derive(Debug, Default)]
 pub struct Salvage {
     dir: PathBuf,
-    /// The runs that have ended at damage.
+    /// The runs before the last, each of which ends at damage.
     earlier: Vec<Run>,
     /// The last run.
     run: Run,
     vote: Option<VoteBytes>,
-    /// The node that the heads of the files name.
+    /// The node that owns the log, according to the file headers.
     owner: Option<NodeId>,
-    /// The vote in its copy, if that can be read.
+    /// The vote from the file `VOTE`, if that is readable.
     copied_vote: Option<VoteBytes>,
     /// An entry that is known to have been synced.
     synced: Option<LogId>,
@@ -139,7 +141,7 @@ fn read_around_bad_sectors(path: &Path) -> io::Result<Vec<u8>> {
 }
 
 impl EntryLocation {
-    /// Reads the entry, and no byte beside it, which may be unreadable.
+    /// Reads exactly the entry's bytes, because neighbouring bytes may be unreadable.
     pub(super) fn entry(&self) -> Result<StoredEntry, Fault> {
         let failed = |error| Fault::io("read the Raft log", &self.file, error);
         let file = File::open(&self.file).map_err(failed)?;
@@ -210,7 +212,7 @@ impl Salvage {
                 Err(_) if is_resyncing => offset += 1,
                 Err(error) => {
                     let is_cut = error.kind() == io::ErrorKind::UnexpectedEof;
-                    // A crash leaves such a torn write.
+                    // A torn write, as after a crash.
                     if is_last && (is_cut || bytes[offset..].iter().all(|byte| *byte == 0)) {
                         self.is_torn = true;
                         return;
@@ -266,7 +268,7 @@ impl Salvage {
             WALRecord::Action(RaftLogAction::PurgeUpto(StoredLogId(id))) => {
                 self.purged = self.purged.max(Some(id));
                 run.entries = run.entries.split_off(&(id.index + 1));
-                // The snapshot of a leader may have replaced it.
+                // The leader's snapshot may have replaced a purged membership.
                 run.membership.take_if(|membership| membership.index <= id.index);
                 // The anchor moves forward to the purge, unless it lies after that.
                 if let Some(anchor) = &mut run.anchor
@@ -288,16 +290,18 @@ impl Salvage {
         self.run.anchor.flatten().is_some_and(|anchor| anchor.index > self.purged.map_or(0, |id| id.index))
     }
 
-    /// True if the log ends before a vote or an entry that was synced. A log without any vote is not this node's own.
+    /// True if the log ends before a vote or an entry that was synced. False for a log without any vote,
+    /// which is not this node's own.
     fn is_cut_short(&self) -> bool {
-        // Damage in the middle explains an older vote, too.
+        // Damage in the middle may have lost the newer vote.
         let vote = if self.earlier.is_empty() { self.vote } else { self.vote.max(self.copied_vote) };
         let Some(vote) = vote else { return false };
         let end = Promise::new(vote, self.last().max(self.purged));
         self.copied_vote > Some(vote) || self.synced.is_some_and(|synced| synced_mark::has_lost(end, synced))
     }
 
-    /// The index that the state must have reached to do without the lost entries. None if the end of the log is damaged.
+    /// The index that the state must have applied for the lost entries to be unnecessary. None if the end of
+    /// the log is damaged.
     pub fn required_index(&self) -> Option<u64> {
         let anchor = self.run.anchor.filter(|_| !self.is_cut_short())?;
         Some(anchor.map_or(0, |anchor| anchor.index))
@@ -348,7 +352,8 @@ impl Salvage {
         runs.find_map(|run| run.entries.get(&index).filter(|location| is_confirmed(run, location.id)))
     }
 
-    /// The node's vote. None if its copy is gone or damaged: then a lost record may have had a later one.
+    /// The node's vote. None if its second copy is missing or damaged, because a lost record may then have
+    /// held a later vote.
     fn vote(&self) -> Option<VoteBytes> {
         let in_copy = self.copied_vote?;
         Some(self.vote.map_or(in_copy, |in_log| in_log.max(in_copy)))
@@ -364,12 +369,13 @@ impl Salvage {
         self.owner.is_some_and(|owner| owner != node)
     }
 
-    /// True if a membership in the log that may be in force has this node.
+    /// True if `node` is in any of the log's memberships that may be in force.
     pub fn names_member(&self, node: NodeId) -> bool {
         self.memberships.members().contains_key(&node)
     }
 
-    /// The memberships of the log, and the encoded one of the state. That is empty unless the state is open.
+    /// The log's memberships plus `applied`, the state's encoded membership, which is empty unless the state
+    /// is open.
     pub(in crate::raft) fn memberships_with(&self, applied: &[u8]) -> Memberships {
         let mut memberships = self.memberships.clone();
         if let Ok(applied) = types::membership_from(applied) {
@@ -464,8 +470,8 @@ impl Salvage {
     }
 }
 
-/// Writes a damaged copy of the vote again from the log, and returns that damage. Fails if the log is damaged or
-/// torn, too, because it may then have lost a later vote.
+/// Restores a damaged copy of the vote from the log, and returns the damage that was found. Fails if the log
+/// is damaged or torn, too, because it may then have lost a later vote.
 pub fn repair_vote_copy(dir: &Path) -> Result<Option<Fault>, Fault> {
     let copy = VoteCopy::next_to(dir);
     let Err(damage @ Fault::Corrupt { .. }) = copy.read() else { return Ok(None) };

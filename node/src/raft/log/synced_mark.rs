@@ -1,8 +1,9 @@
-//! Notes the last synced entry in the file `SYNCED` beside the log, so that a lost end does not pass for a torn write.
+//! Records the last synced entry in the file `SYNCED` beside the log, so that a lost end is not mistaken for
+//! a torn write.
 //!
-//! The file is written after the log's sync, and is not synced itself. So it may be behind the log, but never ahead of
-//! it. It names only entries of the leader that the node has voted for, because no truncation removes those under
-//! that vote. A missing or damaged file says nothing.
+//! The file is written after the log's sync, and is not synced itself. So it may be behind the log, but never
+//! ahead of it. It names only entries of the leader that the node has voted for, because these are never
+//! truncated while that vote stands. A missing or damaged file is ignored.
 
 use super::StoredLogId;
 use crate::raft::promises::Promise;
@@ -15,7 +16,7 @@ use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
-/// The file with the mark.
+/// The file `SYNCED`.
 #[derive(Debug)]
 pub(super) struct SyncedMark {
     path: PathBuf,
@@ -29,13 +30,14 @@ impl SyncedMark {
         SyncedMark { path: log.with_file_name("SYNCED"), file: Mutex::default() }
     }
 
-    /// An entry that has been synced.
+    /// Reads the id of a synced entry.
     pub fn read(&self) -> Result<Option<LogId>, Fault> {
         let decode = |bytes: Vec<u8>| Some(StoredLogId::decode(files::strip_checksum(&bytes).ok()?).ok()?.0);
         Ok(files::read(&self.path)?.and_then(decode))
     }
 
-    /// Notes the end of a log that has just been synced. After an error, the older mark is still true.
+    /// Records the end of a log that has just been synced. Errors are only logged, because the older mark is
+    /// still valid.
     pub fn advance(&self, synced: Promise) {
         let last = synced.last.filter(|last| (last.term, last.node) == (synced.term, synced.node));
         if let Some(Err(error)) = last.map(|last| self.write(last)) {

@@ -15,7 +15,7 @@ use state::files;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// The file with the copy.
+/// The file `VOTE`.
 #[derive(Clone, Debug)]
 pub(in crate::raft) struct VoteCopy {
     path: PathBuf,
@@ -66,7 +66,7 @@ impl VoteCopy {
         Ok(StagedVote { copy: self.clone(), temporary, vote })
     }
 
-    /// Writes the file again if it is damaged. Returns that damage.
+    /// Rewrites the file if it is damaged. Returns the damage that was found.
     pub(in crate::raft) fn repair(&self) -> Result<Option<Fault>, Fault> {
         let written = self.written.lock();
         let (Some(vote), Some(damage)) = (*written, files::damage_of(self.read())?) else { return Ok(None) };

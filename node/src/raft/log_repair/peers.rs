@@ -14,9 +14,8 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 use tokio::time::timeout;
 
-/// The timeout for the description of a log.
 const DESCRIBE_TIMEOUT: Duration = Duration::from_secs(2);
-/// The timeout for some entries. A megabyte takes eight seconds on the slowest link.
+/// The timeout for fetching entries. A megabyte takes eight seconds on the slowest supported link.
 const BORROW_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The end of a peer's log: see [`pb::DescribeLogResponse`].

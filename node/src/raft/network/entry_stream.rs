@@ -65,7 +65,7 @@ where
     window.reset();
     let input = futures::stream::once(std::future::ready(first)).chain(input).boxed();
     let input = pace.apply_to(coalesce_commits(input).boxed()).fuse().boxed();
-    // openraft begins no other stream until the follower has ended this one. So the end needs an answer in time, too.
+    // openraft opens no new stream until the follower has closed this one, so closing needs a timeout, too.
     let end = futures::stream::once(window.clone().reserve_end()).filter_map(|()| std::future::ready(None));
     let encoder = StreamEncoder { input, pending: VecDeque::new(), is_first: true, window };
     let messages = futures::stream::unfold(encoder, StreamEncoder::next);
@@ -146,7 +146,8 @@ fn entries_that_fit(entries: &[Entry], max_bytes: usize) -> usize {
 pub(super) struct SendPump(Fuse<BoxFuture<'static, ()>>);
 
 impl SendPump {
-    /// Creates the pump, and the request body for the connection. The window limits the messages that wait there.
+    /// Creates the pump, and the request body for the connection. The body's channel is unbounded, because
+    /// the send window limits it.
     pub(super) fn new(
         messages: impl Stream<Item = AppendStreamRequest> + Send + 'static,
     ) -> (SendPump, UnboundedReceiverStream<AppendStreamRequest>) {
@@ -170,7 +171,8 @@ impl SendPump {
     }
 }
 
-/// Decodes the responses on an append stream of this term. Messages are sent while somebody waits for a response.
+/// Decodes the responses on an append stream of this term. Polling the returned stream also drives `pump`,
+/// which sends the requests.
 pub(super) fn decode_responses(
     pump: SendPump,
     responses: Streaming<AppendStreamResponse>,

@@ -19,7 +19,7 @@ const SYNCS_PER_ACK: f64 = 2.2;
 const INITIAL_WINDOW_BYTES: usize = 256 << 10;
 const MIN_WINDOW_BYTES: usize = 8 << 10;
 const MAX_WINDOW_BYTES: usize = 8 << 20;
-/// A latency counts as at least this many seconds, so that it can be divided by.
+/// The lower bound of a measured latency, which avoids a division by zero.
 const MIN_LATENCY_SECONDS: f64 = 1e-6;
 
 /// The error if a message is not acknowledged in time.

@@ -93,13 +93,13 @@ pub(super) fn monitored(body: Body, health: &Arc<ConnectionHealth>, kind: BodyKi
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum BodyKind {
-    /// Every frame counts as a request.
+    /// A request body: each frame is recorded as a sent request.
     Request,
-    /// The status in the trailers counts. Without a good one, the caller discards the rest.
+    /// A single response. Only its final status is recorded, because a bad one voids the body.
     Response,
-    /// Every frame of an endless stream of responses counts.
+    /// A response stream. Each data frame counts as a success.
     ResponseStream,
-    /// The status was in the headers, so nothing in the body counts.
+    /// The status is already recorded, so the frames are ignored.
     Finished,
 }
 

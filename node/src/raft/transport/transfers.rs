@@ -98,7 +98,7 @@ impl Transfers {
         self.has_suspect_snapshot.store(true, Ordering::Relaxed);
     }
 
-    /// True if a snapshot has become suspect since the last call.
+    /// True if a snapshot could not be opened or read since the last call.
     pub(crate) fn take_suspect(&self) -> bool {
         self.has_suspect_snapshot.swap(false, Ordering::Relaxed)
     }

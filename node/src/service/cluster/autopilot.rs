@@ -26,7 +26,8 @@ impl ClusterService {
         let members = with_settings(raft_status.members.clone(), settings.as_ref());
         let committed = self.shared.consensus.set_members(members, &raft_status).await;
         let index = committed.map_err(|error| membership_changing(&error))?;
-        // This node sees the new settings before the operator's next command can move the lead.
+        // Makes this node's autopilot see the new settings before the operator's next command can transfer
+        // leadership.
         self.shared.tasks.autopilot.led_ago();
 
         let change = describe(settings.as_ref());
@@ -50,7 +51,7 @@ impl ClusterService {
     }
 }
 
-/// Describes the settings for the trail.
+/// Describes the settings for the audit log.
 fn describe(settings: Option<&AutopilotSettings>) -> String {
     let Some(AutopilotSettings { may_vote, replace_after, steady_for }) = settings else {
         return "autopilot off".into();

@@ -30,10 +30,9 @@ const JOIN_TIMEOUT: Duration = Duration::from_secs(8);
 /// when it has caught up.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The time in which a new leader hears from all its voters.
+/// How long to wait for a new leader to hear from all its voters.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// A client for the cluster service of another node.
 type NodeClient = pb::cluster_client::ClusterClient<Channel>;
 
 /// A request to change the members, and the operator who made it.
@@ -151,7 +150,8 @@ impl ClusterService {
         Ok(Member { eligibility: existing.eligibility, ..member })
     }
 
-    /// Asks a node for its id, at its address for clients. Returns its entry for the membership.
+    /// Asks a node for its id and the id of its data directory, at its address for clients. Returns its entry
+    /// for the membership.
     pub(super) async fn identify(&self, node: NodeId, member: Member) -> Result<Member, Status> {
         let absent = |reason: &str| {
             let message = format!("node {node} at {}, its address for clients: {reason}", member.api);
@@ -184,7 +184,7 @@ impl ClusterService {
             self.shared.peers.fetch_status_at(node, member, NEWEST_DIGEST, StatusDetail::Full, JOIN_TIMEOUT)
         };
         let response = match ask().await {
-            // The pool may still have a connection from an earlier time at this address, which has ended.
+            // Retries once, because the pool may have a stale connection to this address.
             Err(status) if status.code() != tonic::Code::DeadlineExceeded => ask().await,
             response => response,
         }

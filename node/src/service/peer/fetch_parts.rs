@@ -36,11 +36,11 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 const MAX_OTHER_SOURCES: usize = 4;
 /// The initial and smallest number of bytes that are requested at once.
 const MIN_WINDOW_BYTES: u32 = 16 << 10;
-/// The largest number of bytes that are requested at once.
 const MAX_WINDOW_BYTES: u32 = 4 << 20;
 /// A window doubles after a faster response, and is halved after a slower one.
 const TARGET_RESPONSE_TIME: Duration = Duration::from_secs(1);
-/// Few parts are smaller. This limits the names in a request, which use bandwidth, too.
+/// The assumed minimum size of a part. It limits the number of part names in a request, which use bandwidth,
+/// too.
 const SMALL_PART_BYTES: usize = 512;
 /// More names are listed while fewer parts than this wait to be fetched.
 const MIN_WANTED_PARTS: usize = 2_048;

@@ -21,7 +21,6 @@ use tonic::{Status, Streaming};
 /// The maximum number of snapshots that are received at the same time: one from the leader, and one from the
 /// previous leader.
 const MAX_INCOMING_SNAPSHOTS: usize = 2;
-/// The maximum length of a snapshot's name.
 const MAX_NAME_BYTES: usize = 128;
 
 /// The exclusive right of one stream to write a snapshot's file.

@@ -32,9 +32,9 @@ pub(super) async fn serve_snapshot(
 ) -> Result<Bytes, Status> {
     let mut index = request.index;
     if request.whole_log {
-        // The peer has lost its log, so the snapshot must cover all that it may have acknowledged. The read
-        // index confirms that there is no later leader, so that is at most this leader's log. Entries of
-        // earlier leaders that this one lacks can never be committed.
+        // The peer has lost its log, so the snapshot must cover everything that it may have acknowledged. The
+        // read index confirms that there is no later leader, so this leader's log is enough. Entries of
+        // earlier leaders that are not in this log can never be committed.
         let term = shared.consensus.term();
         let confirmed = shared.consensus.read_index().await.ok();
         index = shared.consensus.last_log_index();
@@ -82,8 +82,8 @@ pub(super) async fn list_parts(
     Ok(codec::encode(&names).into())
 }
 
-/// Serves the first of the requested parts to a peer, from this node's state or from a snapshot that is being
-/// transferred.
+/// Serves as many of the requested parts as fit into a response, from this node's state or from a snapshot
+/// that is being transferred.
 pub(super) async fn serve_parts(
     shared: &Shared,
     to: NodeId,
@@ -100,7 +100,7 @@ pub(super) async fn serve_parts(
     Ok(parts.into_iter().map(Bytes::from).collect())
 }
 
-/// The parts that a request names, as far as one response can have them.
+/// Decodes the ids of the requested parts, up to the limit for one response.
 pub(in crate::service) fn wanted_parts(request: &pb::GetPartsRequest) -> Result<Vec<PartId>, Status> {
     let mut wanted: Vec<PartId> =
         codec::decode(&request.wanted).map_err(|error| status::bad_field("wanted", &error.to_string()))?;

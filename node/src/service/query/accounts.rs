@@ -1,4 +1,4 @@
-//! Queries for the accounts of an area or a province, and for the entry that has used a reference.
+//! Queries for the accounts of an area or a province, and for the booking with a given reference.
 
 mod list;
 
@@ -13,7 +13,7 @@ use proto::status;
 use proto::v1::{self as pb, Reason, list_accounts_request};
 use tonic::codegen::BoxStream;
 
-/// The records that are read in one step. A message has no more rows.
+/// The number of records read in one step, and the maximum number of rows in a message.
 const RECORDS_PER_STEP: usize = 4_096;
 
 impl QueryCall<'_> {
@@ -27,7 +27,7 @@ impl QueryCall<'_> {
         let absent =
             || not_found("the area has not used this reference, or this certificate may not see its booking");
         let record = state.bookings.get((area, BookingName::Reference(reference))).ok_or_else(absent)?;
-        // The reference stays the area's when the person has left.
+        // An area may see its booking even after the person has moved away.
         let checked = self.viewer.check_parties(&state, &Parties::area(area));
         let checked = checked
             .or_else(|| Some(self.viewer.check(&state, record.person)?.covers(())))
@@ -63,7 +63,7 @@ impl QueryCall<'_> {
             .await
     }
 
-    /// Begins to send a list of a keeper's accounts, if the viewer may read them.
+    /// Starts to stream the accounts of an area or a province, if the viewer may read them.
     async fn open_list<L: AccountList>(
         &self,
         keeper: Keeper,
@@ -79,8 +79,8 @@ impl QueryCall<'_> {
         Ok(checked.covers(list::open(self.shared, self.viewer.origin, list)?))
     }
 
-    /// Refuses the accounts of others. Refuses unknown codes, too, because an empty list would hide a typing
-    /// error.
+    /// Refuses a viewer who may not list these accounts. Refuses unknown codes, too, because an empty list
+    /// would hide a typing error.
     fn check_keeper(&self, keeper: Keeper) -> Answered<Checked> {
         let state = self.reader()?;
         let (caller, is_known, message) = match keeper {
@@ -101,7 +101,7 @@ impl QueryCall<'_> {
     }
 }
 
-/// The list of a keeper's accounts with their balances.
+/// The list of an area's or a province's accounts with their balances.
 struct Balances {
     keeper: Keeper,
     totals_only: bool,
@@ -130,7 +130,7 @@ impl AccountList for Balances {
     }
 }
 
-/// The list of what a province's own book must show.
+/// The accounts as a province's book should have them.
 struct Book {
     province: Province,
     outside: bool,

@@ -1,4 +1,4 @@
-//! The query for what the ledger did lately.
+//! The query for recent payments and statistics.
 
 use super::{Answered, QueryCall, invalid_field};
 use crate::health::activity::ACTIVITY_SECONDS;
@@ -18,7 +18,6 @@ const MAX_SCANNED_PAYMENTS: usize = 10_000;
 /// The payments that are scanned under one read lock. Entries are applied between two steps.
 const PAYMENTS_PER_STEP: usize = 500;
 
-/// The client's filter for payments.
 struct Filter {
     institution: Option<Institution>,
     amount: Option<Fen>,
@@ -38,7 +37,7 @@ impl Filter {
             && [pb::PaymentState::Unspecified, state].contains(&self.state)
     }
 
-    /// The list, as the audit log names it.
+    /// Describes the filtered list for the audit log.
     fn description(&self) -> String {
         let institution = self.institution.map(|code| format!(" to {}", code.as_str()));
         let amount = self.amount.map(|amount| format!(" of {} yuan", wire::format_fen(amount.get().into())));
@@ -46,7 +45,7 @@ impl Filter {
         format!("the latest payments{}", [institution, amount, day].into_iter().flatten().collect::<String>())
     }
 
-    /// The positions to search before a payment.
+    /// The positions before `before` on the filter's day.
     fn positions(&self, state: &State, before: PaymentId) -> Range<Position> {
         let first_from = |day: Day| state.days.range(day..).next().map_or(u64::MAX, |(_, index)| *index);
         let (from, until) = self.day.map_or((0, u64::MAX), |day| (first_from(day), first_from(day.next())));
@@ -94,8 +93,8 @@ impl QueryCall<'_> {
         Ok(latest.map(|latest| pb::GetActivityResponse { header, latest, older, ..figures }))
     }
 
-    /// The latest payments that the viewer may see, and the oldest one that was searched if there are older
-    /// ones.
+    /// The latest payments that the viewer may see, and a cursor: the oldest payment searched, or empty at
+    /// the end.
     async fn latest_payments(
         &self,
         filter: &Filter,
@@ -106,7 +105,7 @@ impl QueryCall<'_> {
         let mut scanned = 0;
         let selection = self.shared.read(|state| self.payments_to_search(state, filter)).await?;
         while latest.len() < limit && scanned < MAX_SCANNED_PAYMENTS {
-            // After a read from disk, the step goes on where it was.
+            // A retry after a read from disk resumes the step.
             let mut remaining = PAYMENTS_PER_STEP;
             let is_at_end = self.shared.read(|state| {
                 let positions = filter.positions(state, before);
@@ -128,8 +127,8 @@ impl QueryCall<'_> {
         Ok((latest, if scanned == 0 { String::new() } else { before.0.to_string() }))
     }
 
-    /// The viewer's own payments, or all if they have no index. An answer names the last payment that was searched, so
-    /// only the parties of an institution search by its index.
+    /// Selects the viewer's own payments if they are indexed, or else all. The cursor reveals a payment, so
+    /// only an institution's parties may search its index.
     fn payments_to_search(&self, state: &State, filter: &Filter) -> Selection {
         let is_party = |parties| self.viewer.is_party(state, &parties);
         let identity = self.viewer.identity();
@@ -178,7 +177,7 @@ impl QueryCall<'_> {
         }
     }
 
-    /// The figures of the whole nation.
+    /// The nationwide statistics.
     fn national_figures(&self) -> Answered<pb::GetActivityResponse> {
         let shared = &self.shared;
         let now = shared.consensus.time();

@@ -1,4 +1,4 @@
-//! Queries for bills as they stand: those of a person, and those that were lowered after a recovery.
+//! Queries for the current state of bills: a person's bills, and bills that were lowered after a recovery.
 
 use super::pagination::{page_rows, read_token, scan_page};
 use super::{Answered, QueryCall, invalid_field};
@@ -102,7 +102,8 @@ impl QueryCall<'_> {
         }
     }
 
-    /// What the viewer sees of a bill with this `last` payment, as a party to the payment that she `knows`.
+    /// The row of the bill whose latest payment is `last`, redacted by the viewer's rights to the payment
+    /// `knows`.
     fn bill_row(&self, state: &State, knows: PaymentNo, last: PaymentNo) -> pb::BillRow {
         let row = bills::row(state, last);
         let obstacles = self.visible_obstacles(state, last, bills::obstacles(state, &row));

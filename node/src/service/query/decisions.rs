@@ -23,10 +23,10 @@ use std::collections::{BTreeMap, BTreeSet};
 const MAX_SCANNED_SUBMISSIONS: usize = 1_000;
 const NOT_SHOWN: &str = "no sender of this decision is recorded, or you may not see it";
 
-/// The positions at which two lists go on. None for one that has ended.
+/// The next position in each of two merged lists. None if that list has ended.
 type Cursors = [Option<Position>; 2];
 
-/// A decision whose sender the state has.
+/// A decision whose sender is recorded in the state.
 struct Found {
     record: pb::DecisionRecord,
     /// True if the viewer is the agency of the sender or of a party, or reads everything.
@@ -44,7 +44,8 @@ impl Found {
         Found { record, is_visible }
     }
 
-    /// Adds what the journal has. Only its sender and those who may watch the caller get the whole transaction.
+    /// Adds the journal's details. Only the sender and those who may watch the caller get the whole
+    /// transaction.
     fn complete(&mut self, state: &State, viewer: &Viewer, decision: &Decision<'_>) -> Answered<()> {
         let Decision { transaction, answer, .. } = *decision;
         let is_own = self
@@ -127,7 +128,7 @@ impl QueryCall<'_> {
         })
     }
 
-    /// Merges the decisions under a clerk's name with those of her office that name her login.
+    /// Merges the decisions of a clerk's certificate with those the office sent under that login.
     fn scan_clerk(
         &self,
         state: &State,
@@ -141,7 +142,7 @@ impl QueryCall<'_> {
             from => self.scan_decisions(state, keys[list], from.flatten(), limit),
         };
         let lists = [scan(0)?, scan(1)?];
-        // The page ends where it is full, or where one of the lists has more.
+        // The page ends at the row limit, or earlier where one of the two scans has stopped.
         let positions: BTreeSet<Position> =
             lists.iter().flat_map(|(found, _)| found.keys().copied()).collect();
         let end = positions.into_iter().nth_back(limit).max(lists[0].1).max(lists[1].1);
@@ -251,7 +252,8 @@ fn sender_key(request: &pb::ListDecisionsRequest) -> Answered<SenderKey> {
     }
 }
 
-/// The province, area or institution to which a name belongs. Its code follows the kind: `gateway/41`.
+/// The province, area or institution to which a certificate's name belongs. The code is the name's second
+/// part: `gateway/41`.
 fn employer(name: Reference) -> Option<Caller> {
     let code = name.as_str().split('/').nth(1)?;
     let province = wire::province_from_proto("name", code).map(Caller::Province);

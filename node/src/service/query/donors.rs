@@ -24,21 +24,22 @@ impl QueryCall<'_> {
             );
             response.is_enrolled = true;
             response.has_no_donors = state.persons[person].donors.is_empty();
-            // A message that is sent again must find its payment, even if the relation has ended since.
+            // A repeated settlement must find its earlier payment, even if the relation has ended since.
             response.may_have_aid =
                 !response.has_no_donors || payments(&state, person, None).next().is_some();
         } else if let Some(&[first, second]) = state.person_keys.get(()).map(Vec::as_slice)
             && self.viewer.key == Some(second)
             && first != second
         {
-            // She may have an id under the first key only.
+            // The person may have an id under the first key only.
             let message = "while the key is changed, only the first of the two keys finds every person";
             return Err(person_key::refusal(self.shared, second, self.viewer.identity(), message));
         }
         drop(state);
 
         if let Some(header) = &mut response.header {
-            // The messages of a leader that has lost its quorum do not make an answer current.
+            // A leader that has lost its quorum still sends messages, so the age also includes the time
+            // without a read index.
             let unconfirmed = self.shared.tasks.health.progress.stalls.lock().read_index.stalled_for();
             header.age_ms = header.age_ms.max(unconfirmed.as_millis() as u64);
             if header.age_ms > proto::MAX_DONOR_CHECK_AGE_MS && response.has_no_donors {

@@ -1,7 +1,7 @@
 //! The query for the result that a transaction would have.
 //!
-//! A forecast of a huge bill shows a balance, and so does the hint of a refusal. Nothing of it reaches the
-//! journal, so it counts as a look at the persons whom it is about.
+//! A dry run of a huge bill reveals a balance, and so does the hint of a refusal. Dry runs are not in the
+//! journal, so the audit log records each as an access to the persons involved.
 
 use super::{Answered, QueryCall};
 use crate::health::audit_log::LookKind;
@@ -42,7 +42,7 @@ impl QueryCall<'_> {
             persons.extend(events.iter().flat_map(|event| payers(&reader, event)));
         }
         let occasion = match transaction.caller {
-            // A gateway forecasts for many institutions.
+            // A gateway sends dry runs for many institutions.
             Caller::Institution(code) => format!("a forecast for {}", code.as_str()),
             _ => "a forecast".to_owned(),
         };
@@ -55,7 +55,7 @@ impl QueryCall<'_> {
             self.count_unknown(code);
         }
 
-        // A forecast has no position in the log.
+        // A dry run has no position in the log.
         let answer = Answer::new(Position { index: 0, offset: 0 }, outcome);
         let result = wire::answer_to_proto(transaction.request, &answer);
         Ok(checked.covers(pb::ForecastResponse {
@@ -64,7 +64,7 @@ impl QueryCall<'_> {
         }))
     }
 
-    /// A patient pays cash after such a dry run, and nothing of it reaches the journal.
+    /// Counts an unregistered institution, whose patients pay cash without a trace in the journal.
     fn count_unknown(&self, institution: Institution) {
         let Some(province) = institution.province() else { return };
         *self.shared.counters.unknown_institutions.lock().entry(province.code()).or_default() += 1;
@@ -73,8 +73,8 @@ impl QueryCall<'_> {
     }
 }
 
-/// Adds the persons that a field of a transaction names, by their ids or by one of their records. It goes by the
-/// names of fields, so that it covers every verb.
+/// Adds the persons that a field of a transaction refers to, by their ids or through one of their records. It
+/// matches on field names, so that it covers every transaction type.
 fn add_named_persons(state: &State, field: &str, value: &Value, persons: &mut Vec<PersonNo>) {
     match value {
         Value::Object(fields) => {
@@ -83,7 +83,7 @@ fn add_named_persons(state: &State, field: &str, value: &Value, persons: &mut Ve
             }
         }
         Value::String(id) => persons.extend(named_persons(state, field, id).unwrap_or_default()),
-        // Lists have days, or the order of relations whose beneficiary is named.
+        // Arrays hold only days, or relations whose beneficiary is in another field.
         Value::Array(_) | Value::Null | Value::Bool(_) | Value::Number(_) => {}
     }
 }

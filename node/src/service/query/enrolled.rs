@@ -1,4 +1,4 @@
-//! The query for those of many persons who are enrolled. An export has millions who take no part.
+//! The bulk query for which of the given persons are enrolled. A province's export has millions who are not.
 
 use super::{Answered, QueryCall, invalid_field};
 use crate::service::authorization::Checked;

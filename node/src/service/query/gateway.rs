@@ -1,4 +1,5 @@
-//! A patient's payments as a gateway may read them. It looks there for a bill that was paid under another code.
+//! Lists a patient's payments for a gateway, which searches them for a bill that was paid under another
+//! institution code.
 
 use super::QueryCall;
 use crate::service::authorization::Checked;

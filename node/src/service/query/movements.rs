@@ -11,7 +11,6 @@ use proto::v1 as pb;
 
 /// The transactions that are scanned under one read lock.
 const TRANSACTIONS_PER_STEP: usize = 1_000;
-/// The maximum number of steps in one call.
 const MAX_STEPS: usize = 10;
 
 impl QueryCall<'_> {
@@ -26,7 +25,7 @@ impl QueryCall<'_> {
             own.map_or_else(|| self.viewer.authorize_provinces(&*self.reader()?, &[province]), Ok)?;
         let province = province.or(area.map(|area| area.province()));
         let filter = format!("movements {} {}{}", request.month, request.province, request.area);
-        // The next page begins after a transaction, of whatever kind.
+        // The cursor is the position of the last scanned transaction, of any type.
         let after = read_token(&filter, &request.page_token)?;
         let limit = page_rows(request.page_size);
         self.note_access(&format!("the payments between areas in {}", request.month));

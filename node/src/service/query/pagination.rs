@@ -9,11 +9,10 @@ use tonic::Status;
 
 const MAX_PAGE_ROWS: u32 = 1_000;
 const DEFAULT_PAGE_ROWS: u32 = 100;
-/// The maximum number of rows that one call scans.
 const MAX_SCANNED_ROWS: usize = 20_000;
 /// The number of rows that are read first.
 const FIRST_STEP_ROWS: usize = 500;
-/// The factor by which each further step is longer. Few steps need few attempts if the rows are on disk.
+/// The factor by which each scan step grows. Fewer steps mean fewer retries if the rows are on disk.
 const STEP_GROWTH: usize = 4;
 
 /// The number of rows for a requested page size.

@@ -1,4 +1,4 @@
-//! Queries for single payments, bills, holds and refunds, and a payment with all that the viewer may know of it.
+//! Queries for single payments, bills, holds and refunds, each redacted for the viewer.
 
 use super::{Answered, QueryCall, invalid_field, not_found};
 use crate::health::audit_log::LookKind;
@@ -70,14 +70,14 @@ impl QueryCall<'_> {
         Ok(checked.covers(pb::GetRefundResponse { header, refund: Some(refund) }))
     }
 
-    /// Notes a look at the persons whom a payment shows.
+    /// Buffers an audit log entry for the persons that a payment shows.
     pub fn note_payment(&self, payment: &pb::Payment) {
         let persons = once(&payment.beneficiary).chain(payment.legs.iter().map(|leg| &leg.donor));
         self.note_persons_in(LookKind::Payment, persons.cloned(), &format!("payment {}", payment.payment));
     }
 
-    /// Returns an institution's payments with a reference that the viewer may see, the newest first. Those of the codes
-    /// that it has succeeded follow (rule `institution-successor`).
+    /// Returns an institution's payments with this reference, as far as the viewer may see them, the newest
+    /// first. The payments of its predecessor institutions follow (rule `institution-successor`).
     pub async fn find_payment(
         &self,
         request: pb::FindPaymentRequest,
@@ -110,7 +110,7 @@ impl QueryCall<'_> {
         }))
     }
 
-    /// Returns a bill to those who read for its issuer, or see all of its payments whole.
+    /// Returns a bill, if the viewer may read its issuer's data or may see all of its payments unredacted.
     pub async fn get_bill(&self, request: pb::GetBillRequest) -> Answered<Checked<pb::GetBillResponse>> {
         let issuer = match request.issuer.len() {
             2 => wire::province_from_proto("issuer", &request.issuer).map(Issuer::Insurers),
@@ -169,12 +169,13 @@ impl QueryCall<'_> {
         })
     }
 
-    /// What the viewer sees of a payment, with the reasons for its cash, its refunds, and its shares in the clearing.
+    /// What the viewer sees of a payment, with the reasons why a part was paid in cash, its refunds, and its
+    /// shares in the clearing.
     pub fn payment_details(&self, state: &State, payment: PaymentNo) -> pb::Payment {
         self.details(state, payment, BillParties::of_payment(state, payment).disclosure(state, self.viewer))
     }
 
-    /// The same for the issuer of its bill, who has had all of it in an answer.
+    /// A payment unredacted, for the bill's issuer, who has seen it in a result.
     fn issuers_view(&self, state: &State, payment: PaymentNo) -> pb::Payment {
         self.details(state, payment, Disclosure::Whole)
     }
@@ -186,7 +187,7 @@ impl QueryCall<'_> {
             let (_, payer, payee, ..) = key;
             let is_own =
                 [payer, payee].into_iter().any(|area| self.viewer.is_party(state, &Parties::area(area)));
-            // The share of another area has the money of other persons.
+            // The share between other areas would reveal the money of other donors.
             let is_shown = is_own || matches!(disclosure, Disclosure::Whole);
             is_shown.then(|| wire::share_to_proto(state, key, fen, sees_all_lines || is_own))
         });
@@ -210,7 +211,7 @@ impl QueryCall<'_> {
         pb::Payment { refunds, refunds_missing, clearing, ..shown }
     }
 
-    /// The reasons for a payment's cash. An institution learns only those that its result names.
+    /// The reasons why cash was paid. An institution sees only those that were in its result.
     pub fn visible_obstacles(
         &self,
         state: &State,
@@ -244,7 +245,7 @@ fn change_to_proto(change: bill::Change) -> pb::BillChange {
     }
 }
 
-/// The payments to one code that have a reference, and the last one of the bill with this number.
+/// The payments to an institution with this reference, plus the last payment of the bill with this number.
 fn indexed_payments(state: &State, code: Institution, reference: Reference) -> BTreeSet<PaymentNo> {
     ::ledger::planted_panic::trigger(&reference);
     let found = state.invoices.get((code, reference));

@@ -19,13 +19,12 @@ use tonic::codegen::BoxStream;
 
 /// The payments and refunds that are scanned under one read lock.
 const ROWS_PER_STEP: usize = 1_000;
-/// The maximum number of rows in a message. Rows take several times their memory there.
+/// The maximum number of rows in a message, where a row takes several times as much memory.
 const ROWS_PER_MESSAGE: usize = 250;
 
 /// The largest clock skew between this node and the leader that is assumed.
 const MAX_CLOCK_SKEW_MS: u64 = 60_000;
 
-/// A request for a reconciliation.
 #[derive(Clone, Copy)]
 struct ReconcileQuery {
     who: Reconciler,
@@ -112,12 +111,11 @@ fn is_over(shared: &Shared, now: Stamp, day: Day) -> bool {
     now >= end || shared.clock.now() >= end_with_skew
 }
 
-/// The result of one step of the scan.
 struct Step {
     header: pb::ReplyHeader,
     day_over: bool,
     page: DayPage,
-    /// Only the last step has them.
+    /// Empty except in the last step.
     debts: Vec<pb::Movement>,
 }
 

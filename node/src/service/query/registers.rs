@@ -8,7 +8,6 @@ use ledger::query::catch_up;
 use proto::v1 as pb;
 use state::miss::overlap;
 
-/// The most lost bills in an answer.
 const MAX_LOST_BILLS: usize = 100;
 
 impl QueryCall<'_> {
@@ -91,7 +90,7 @@ impl QueryCall<'_> {
             let awaited = own_institution.filter(|code| restore.awaits_sums(&reader, *code));
             let mut provinces = restore.provinces_catching_up(&reader);
             let catching_up = provinces.iter().map(ToString::to_string).collect();
-            // A gateway's claims must not wait for the earlier loss of another province.
+            // A gateway's claims must not be held up by another province's data loss in an earlier restore.
             provinces.retain(|province| own_provinces.is_empty() || own_provinces.contains(&province.code()));
             pb::Restore {
                 lost_bills,

@@ -22,11 +22,11 @@ struct Cursor {
 
 /// The cursor in a beneficiary's list: the active relations in their order of use, then the proposals.
 ///
-/// Between two pages, relations may end or get another order, and proposals may become active. No position in such a
-/// list is stable, so the cursor says what was listed.
+/// Between two pages, relations may end or be reordered, and proposals may become active. No position in such
+/// a list is stable, so the cursor records what was already listed.
 #[derive(Default, Serialize, Deserialize)]
 struct Listed {
-    /// The listed relations that are still active. There are no more than a beneficiary has donors.
+    /// The listed relations that are still active. The limit on a beneficiary's donors bounds their number.
     active: Vec<RelationNo>,
     /// The last listed proposal. All older relations were listed, too.
     last_proposal: Option<RelationNo>,
@@ -88,7 +88,7 @@ impl QueryCall<'_> {
         }
         let checked = match self.find_visible_person(&state, person) {
             Ok(person) => person,
-            // A person who is missing cannot be a donor, so the list is empty. So it is for a hidden one.
+            // An unknown person has no relations, so the list is empty. A hidden person gets the same answer.
             Err(_) if request.side() == Side::Donor || self.viewer.is_new_user(&state, person) => {
                 return Ok(Checked::unrestricted(pb::ListRelationsResponse { header, ..Default::default() }));
             }
@@ -108,7 +108,8 @@ impl QueryCall<'_> {
             let found = rest.by_ref().take(limit).collect();
             (found, rest.next().map_or_else(String::new, |next| make_token(&filter, &cursor_at(next))))
         } else {
-            // A node of 0.4.0 has another cursor for this list, and must refuse these tokens.
+            // Version 0.4.0 uses another cursor for this list, so the filter differs to make it refuse these
+            // tokens.
             let filter = format!("{filter} listed");
             let listed = read_token(&filter, token)?.unwrap_or_default();
             let (found, next) = page_of_beneficiary(&state, person, listed, limit);

@@ -14,7 +14,6 @@ use std::ops::Range;
 
 /// The payments that are examined under one read lock.
 const PAYMENTS_PER_STEP: usize = 64;
-/// The most steps of one call.
 const STEPS_PER_PAGE: usize = 128;
 
 impl QueryCall<'_> {
@@ -34,7 +33,7 @@ impl QueryCall<'_> {
         Ok(checked.covers(pb::ListAidResponse { header, parts, next_page_token }))
     }
 
-    /// The records of the areas that the viewer supervises, and the positions of a month.
+    /// Selects the areas that the viewer supervises, and the range of positions in `month`.
     pub fn supervised(&self, state: &State, month: &str) -> Answered<(Checked, Selection, Range<Position>)> {
         let month = wire::month_from_proto("month", month).map_err(invalid_field)?;
         let Some(checked) = self.viewer.check_supervisor("") else {
@@ -48,7 +47,7 @@ impl QueryCall<'_> {
         Ok((checked, selection, begin..end))
     }
 
-    /// Returns the rows of the next payments, and takes their positions out of those that are left.
+    /// Returns the rows of the next payments in the range `left`, and advances its start past them.
     async fn scan_aid(
         &self,
         selection: &Selection,
@@ -62,7 +61,7 @@ impl QueryCall<'_> {
             }
             let step = self.shared.scan_step(self.viewer.origin, |state| {
                 let payments = state.select_payments(selection, left.clone(), PAYMENTS_PER_STEP);
-                // Relations and persons may lie anywhere on disk.
+                // Batches the reads, which are scattered on disk.
                 let records = state.payments.fetch(payments.iter().copied());
                 let legs = records.iter().flat_map(|record| &record.legs);
                 let relations = state.relations.fetch(legs.map(|leg| leg.relation));

@@ -23,7 +23,7 @@ impl QueryCall<'_> {
             code => Some(wire::institution_from_proto("institution", code).map_err(invalid_field)?),
         };
         let now = self.shared.consensus.now().await;
-        // A preview blocks the state for a moment, so authorization comes first.
+        // A dry run blocks the state for a moment, so authorization comes first.
         let checked = self.find_visible_person(&self.read_state(request.consistency).await?.0, id)?;
         let query = |state: &State| {
             let person = state.find_person(id).filter(|person| self.viewer.may_see(state, *person))?;
@@ -43,7 +43,8 @@ impl QueryCall<'_> {
     }
 }
 
-/// What each of a donor's relations would pay of a bill in its beneficiary's area, or what stands in its way.
+/// For each active relation of a donor: what it would pay of a bill in the beneficiary's area, or why it
+/// would not pay.
 fn given_sources(state: &State, donor: PersonNo) -> Vec<pb::Source> {
     let source = |relation: RelationNo| {
         let bill = spendable(state, state.owner(state.relations[relation].beneficiary), None);

@@ -1,7 +1,9 @@
-//! Makes applications for quota plain in JSON, so that an app cannot take one for a quota.
+//! Marks pending quota applications in JSON responses, so that an app cannot mistake an application for a
+//! quota.
 //!
-//! The ledger counts a `set_quota` as done when it has recorded the application. A donor would understand that her
-//! relative can pay, so the outcome gets another name here. A decline gets the texts that a refusal has.
+//! The ledger reports a `set_quota` as done once it has recorded the application. A donor would assume that
+//! the relative can already pay, so the outcome is renamed here. A declined application gets a `reason_text`,
+//! like a refusal.
 
 use proto::v1::{DeclineReason, Outcome};
 use serde_json::{Map, Value, json};
@@ -9,7 +11,7 @@ use serde_json::{Map, Value, json};
 /// The outcome of a transaction that has only made an application.
 pub(super) const PENDING: &str = "OUTCOME_PENDING";
 
-/// Changes all results and declines in an answer.
+/// Annotates pending and declined applications.
 pub(super) fn explain(value: &mut Value) {
     match value {
         Value::Array(values) => values.iter_mut().for_each(explain),

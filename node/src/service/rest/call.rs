@@ -37,7 +37,7 @@ pub(super) struct ResponseMessages {
     conversions: Arc<GroupQueues>,
 }
 
-/// Sends a message to a service of this node. `asked` carries the client's identity.
+/// Sends a message to a service of this node. `http_request` carries the client's identity.
 pub(super) async fn call(
     mut services: LimitedRoutes,
     method: &MethodDescriptor,

@@ -1,7 +1,7 @@
-//! The limits of the fields that clients send, for the description of the routes.
+//! The limits of the fields that clients send, for the OpenAPI description.
 //!
-//! They are found by asking the conversion of transactions itself: it is given a transaction with each field,
-//! with other values and without it. So the description refuses what the ledger refuses.
+//! They are found by probing the conversion of transactions: each field is tried with various values, and
+//! left out. So the description refuses what the ledger refuses.
 
 use crate::service::query::enrolled::MAX_PERSONS;
 use prost_reflect::{FieldDescriptor, Kind, MessageDescriptor, OneofDescriptor};
@@ -22,8 +22,8 @@ const NIL: &str = "00000000-0000-0000-0000-000000000000";
 /// A UUID for fields that refuse [`NIL`].
 const PERSON: &str = "6f9619ff-8b86-d011-b42d-00c04fc964ff";
 
-/// A text of each kind, with the pattern of the kind. The first text that a field accepts tells its kind, so
-/// the more general kinds come first.
+/// A sample of each string format, with the format's pattern. The first sample that a field accepts
+/// determines its format, so the more general formats come first.
 const SAMPLES: [(&str, &str); 17] = [
     ("T7/2026:17_a", "[0-9A-Za-z._/:-]{1,64}"),
     ("SZ-2026-17a", "[0-9A-Za-z-]{1,24}"),
@@ -44,7 +44,7 @@ const SAMPLES: [(&str, &str); 17] = [
     ("共 济", ".*"),
 ];
 
-/// A field of a message.
+/// Message and field name.
 type FieldName = (String, String);
 
 /// The limits of everything that clients send.
@@ -68,7 +68,7 @@ impl Limits {
         limits
     }
 
-    /// Adds the queries that name persons in their body instead of their address.
+    /// Adds the limits of the queries that name persons in their body instead of their URL.
     fn add_query_bodies(&mut self) {
         let person = self.of_parameter("person");
         let patient: FieldName = ("CheckDonorsRequest".into(), "person".into());
@@ -79,13 +79,12 @@ impl Limits {
         self.fields.insert(("FindEnrolledRequest".into(), "persons".into()), list);
     }
 
-    /// The limits of a field: some keys of its schema.
+    /// The limits of a field, as JSON Schema keywords.
     pub(super) fn of(&self, field: &FieldDescriptor) -> Map<String, Value> {
         self.fields.get(&name_of(field)).cloned().unwrap_or_default()
     }
 
-    /// The limits of a parameter in an address. It means the same as the field of transactions with this
-    /// name.
+    /// The limits of a URL parameter, taken from the transaction field with the same name or format.
     pub(super) fn of_parameter(&self, name: &str) -> Map<String, Value> {
         let last = name.rsplit(['.', '_']).next().unwrap_or(name);
         let same = match last {
@@ -109,8 +108,8 @@ impl Limits {
         self.enum_values.get(enum_name)
     }
 
-    /// Notes the values that one field accepts. The fields of an enum share its schema, so the value for "none" stays only
-    /// if all of them accept it. An optional field can be left out instead.
+    /// Records the enum values that one field accepts. All fields of an enum share one schema, so
+    /// `_UNSPECIFIED` stays only if all of them accept it. An optional field can be left out instead.
     fn add_enum_values(&mut self, enum_name: &str, accepted: &BTreeSet<String>) {
         let means_none = |value: &String| value.ends_with("_UNSPECIFIED");
         let known = self.enum_values.entry(enum_name.into()).or_insert_with(|| accepted.clone());
@@ -118,7 +117,7 @@ impl Limits {
         known.extend(accepted.iter().filter(|value| !means_none(value)).cloned());
     }
 
-    /// Finds the limits of all fields of a message, which stands at a path in an accepted transaction.
+    /// Finds the limits of all fields of `message`, which is at `path` in the valid transaction `accepted`.
     fn visit(&mut self, message: &MessageDescriptor, path: &str, accepted: &Value) {
         for field in message.fields() {
             if self.fields.contains_key(&name_of(&field)) {
@@ -261,7 +260,8 @@ fn refused_field(transaction: &Value) -> Option<String> {
     }
 }
 
-/// Adds whatever a transaction still needs. Returns none if the value of `fixed` itself is refused.
+/// Fills in the missing fields until the transaction is accepted. Returns none if the value of the field
+/// `fixed` is refused.
 fn complete(mut transaction: Value, fixed: &str) -> Option<Value> {
     for _ in 0..99 {
         let Some(field_path) = refused_field(&transaction) else { return Some(transaction) };
@@ -289,7 +289,7 @@ fn with_missing_field(transaction: &Value, field_path: &str) -> Option<Value> {
             _ => return first_accepted(transaction, &field, &path, field_path),
         }
     }
-    // A choice is missing: the problem names it, or the message that it belongs to.
+    // A oneof is unset: the error names either the oneof or its message.
     let choice = message.oneofs().find(|choice| !choice.is_synthetic())?;
     first_accepted(transaction, &choice.fields().next()?, &path, field_path)
 }

@@ -38,7 +38,7 @@ enum Side {
     Answer,
 }
 
-/// All schemas that were named so far.
+/// All schemas that were referenced so far.
 #[derive(Default)]
 struct Schemas {
     messages: BTreeMap<(String, Side), MessageDescriptor>,
@@ -49,7 +49,7 @@ struct Schemas {
 }
 
 impl Schemas {
-    /// The name of a schema. Generators of clients want one name for each.
+    /// A schema's name. Code generators need it to be unique across both sides.
     fn name(&self, (name, side): &(String, Side)) -> String {
         let is_second = *side == Side::Answer && self.sent.contains(name);
         format!("{name}{}", if is_second { "Answer" } else { "" })
@@ -68,7 +68,7 @@ impl Schemas {
             Kind::Message(time) if time.full_name() == "google.protobuf.Timestamp" => {
                 return json!({"type": "string", "format": "date-time"});
             }
-            // It would need a second schema of every call.
+            // Untyped, to avoid a second schema per transaction type.
             Kind::Message(message) if side == Side::Answer && message.name() == "Transaction" => {
                 return json!({"type": "object", "additionalProperties": true});
             }
@@ -101,7 +101,6 @@ impl Schemas {
         value
     }
 
-    /// The schema of a message.
     fn message(&mut self, message: &MessageDescriptor, side: Side) -> Value {
         let mut properties = Map::new();
         for field in message.fields() {
@@ -146,7 +145,6 @@ impl Schemas {
         schema
     }
 
-    /// The schema of an enum.
     fn enumeration(&self, enumeration: &EnumDescriptor, side: Side) -> Value {
         let accepted = self.limits.enum_values(enumeration.name()).filter(|_| side == Side::Request);
         let is_accepted = |variant: &str| match accepted {
@@ -172,13 +170,11 @@ impl Schemas {
     }
 }
 
-/// Adds keys to a schema.
 fn extend(schema: &mut Value, more: Option<Value>) {
     let more = more.iter().filter_map(Value::as_object).flatten();
     more.for_each(|(name, value)| schema[name] = value.clone());
 }
 
-/// The content of a request or an answer.
 fn json_content(schema: &Value) -> Value {
     json!({"application/json": {"schema": schema}})
 }
@@ -206,7 +202,8 @@ fn parameters(
                 let limits = schemas.limits.of_parameter(&name);
                 match limits.get("pattern").and_then(Value::as_str) {
                     Some(pattern) if kind == Kind::String => {
-                        // An empty text means the same as none, unless it makes a choice.
+                        // An empty string means that the parameter is absent, except in the path or in a
+                        // oneof.
                         let inner = pattern.trim_start_matches('^').trim_end_matches('$');
                         let is_needed = is_in_path || field.containing_oneof().is_some();
                         let pattern = if is_needed { pattern.into() } else { format!("^({inner})?$") };
@@ -215,12 +212,12 @@ fn parameters(
                     }
                     pattern if kind == Kind::Uint32 => {
                         extend(&mut schema, Some(json!({"minimum": 0, "maximum": u32::MAX})));
-                        // A pattern belongs to a text with a similar name.
+                        // A pattern comes from a similarly named string field.
                         extend(&mut schema, pattern.is_none().then(|| limits.clone().into()));
                     }
                     _ => {}
                 }
-                // A list of a person has no default for its side.
+                // The lists of a person's records have no default for `side`.
                 let is_required = is_in_path || name == "side";
                 found.push(json!({
                     "name": name, "in": if is_in_path { "path" } else { "query" }, "required": is_required,
@@ -322,7 +319,7 @@ fn document(routes: &[Route]) -> Value {
             "parameters": [], "responses": responses,
         }}),
     );
-    // A response is no part of the schemas of others, so this needs them all.
+    // No other schema references the data of server-sent events.
     for name in ["gongji.v1.Entry", "gongji.v1.FeedEvent"] {
         let data = super::json::POOL.get_message_by_name(name).expect("the message");
         schemas.value(&Kind::Message(data), Side::Answer);
@@ -379,7 +376,7 @@ fn document(routes: &[Route]) -> Value {
     })
 }
 
-/// True if the committed description demands this field of an answer.
+/// True if the checked-in `docs/openapi.json` marks this response field as required.
 fn is_promised(message: &MessageDescriptor, field: &FieldDescriptor) -> bool {
     static COMMITTED: std::sync::LazyLock<Value> =
         std::sync::LazyLock::new(|| serde_json::from_str(OPENAPI).expect("the description is JSON"));

@@ -15,7 +15,7 @@ use tonic::codegen::http::{HeaderValue, StatusCode};
 use tonic::{Code, Status};
 use wire::json;
 
-/// Reasons that say nothing about an earlier copy of the request, which may have been done.
+/// Reasons that are not final, because an earlier attempt with the same request id may have succeeded.
 const NOT_FINAL: [Reason; 5] = [
     Reason::OutcomeUnknown,
     Reason::RequestTooEarly,
@@ -24,8 +24,8 @@ const NOT_FINAL: [Reason; 5] = [
     Reason::NotBegun,
 ];
 
-/// Writes a message as a response. A result that is not final makes it an error, which still has all
-/// results.
+/// Writes a message as a JSON response. If a result is not final, the response is an error that still
+/// contains all results.
 pub(super) fn respond(message: &DynamicMessage) -> Response {
     let mut body = json::write(message, false);
     add_reason_texts(&mut body);
@@ -73,7 +73,7 @@ pub(super) fn json_response(code: StatusCode, body: &Value) -> Response {
     let headers = [("content-type", "application/json"), ("cache-control", "no-store")];
     let mut response = (code, headers, body.to_string()).into_response();
     if code == StatusCode::UNAUTHORIZED {
-        // HTTP wants a scheme here, and has none for certificates.
+        // 401 needs an auth scheme, and HTTP has none for certificates.
         response.headers_mut().insert("www-authenticate", HeaderValue::from_static("ClientCertificate"));
     }
     response

@@ -94,7 +94,7 @@ async fn server_sent_events(
     Ok((headers, Body::from_stream(events.map(Ok::<_, io::Error>))).into_response())
 }
 
-/// A number of 64 bits, which JSON has as a text.
+/// Reads a 64-bit number, which JSON encodes as a string.
 fn parse_u64(value: &Value) -> u64 {
     value.as_str().and_then(|text| text.parse().ok()).unwrap_or(0)
 }
@@ -111,7 +111,7 @@ fn feed_events(message: &DynamicMessage, last_seen: Option<EventId>) -> String {
             text += &format!("id: {id}\ndata: {event}\n\n");
         }
     }
-    // An empty comment keeps the stream alive where the id of an earlier entry would rewind the client.
+    // Keeps the stream alive with an empty comment, if sending an earlier entry's id would rewind the client.
     let next = parse_u64(&message["next"]);
     if message["more"] == true || last_seen.is_some_and(|last_seen| next <= last_seen.index) {
         text + ":\n\n"

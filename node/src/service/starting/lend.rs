@@ -1,4 +1,4 @@
-//! Lends the readable entries, parts and journal records of a starting node to its peers.
+//! Serves the readable log entries, parts and journal records of a starting node to its peers.
 
 use super::{StartingNode, refusal};
 use crate::offline::data_dir::DataDir;
@@ -17,13 +17,14 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use tonic::{Request, Status};
 
-/// The files of a starting node. The start and its peers read them, and only the start changes them.
+/// The files of a starting node. The startup code and the peers read them, and only the startup code changes
+/// them.
 pub(crate) struct LentFiles {
     dir: PathBuf,
     is_copy: bool,
-    /// The log, once somebody has needed it. The lock is held while its files are read or replaced.
+    /// The log, read on first use. The lock is held while its files are read or replaced.
     log: Mutex<Option<Arc<Salvage>>>,
-    /// The state, while it is open. Readers hold the lock, so that the start can close it.
+    /// The state, while it is open. Readers hold the lock, so that the startup code can close it safely.
     state: RwLock<Option<State>>,
 }
 
@@ -50,7 +51,7 @@ impl LentFiles {
         Ok(result)
     }
 
-    /// Begins or ends the loan of the state. It blocks.
+    /// Shares the state with peers, or withdraws it. It blocks.
     pub fn lend_state(&self, state: Option<State>) {
         *self.state.write() = state;
     }
@@ -66,8 +67,8 @@ impl LentFiles {
 }
 
 impl StartingNode {
-    /// Checks that a request comes from the node that it names, and is meant for this one. Returns the header of the
-    /// response. Once the node runs, it says what is wrong with a header.
+    /// Checks that a request comes from the node that it names, and is addressed to this node. Returns the
+    /// header of the response. Only a running node reports what is wrong with a header.
     fn check_header<T>(
         &self,
         request: &Request<T>,
@@ -91,7 +92,8 @@ impl StartingNode {
         host::blocking(checked).await.map_err(task_status)?
     }
 
-    /// Answers only a request for the operators' status. The short one would be taken for that of a running node.
+    /// Answers only a request for the full status. A short status would be mistaken for that of a running
+    /// node.
     pub(super) async fn node_status(
         self: Arc<Self>,
         request: Request<pb::NodeStatusRequest>,
@@ -128,7 +130,8 @@ impl StartingNode {
         let header = self.check_header(&request, request.get_ref().header.as_ref())?;
         let wanted = request.get_ref().first..=request.get_ref().last;
         let lent = self.read_for(header.to, |files| {
-            // An entry that cannot be read because its file is being replaced would pass for a lost one.
+            // Holds the lock, because an entry whose file is being replaced would be mistaken for a lost
+            // entry.
             files.log().map_err(fault_status)?;
             files.log.lock().as_ref().map(|log| log.lend(wanted)).ok_or_else(refusal)
         });

@@ -12,7 +12,8 @@ use tokio::time::timeout;
 
 /// The timeout for the hashes that prove a page.
 const PROOF_TIMEOUT: Duration = Duration::from_secs(10);
-/// More entries in a row are not taken to be without transactions, unless a later record shows it.
+/// The maximum number of consecutive entries that are believed to have no transactions, unless a later record
+/// confirms it.
 const MAX_BLANK_ENTRIES: u64 = 1 << 10;
 
 /// The nodes that answer, in the order in which they are asked.
@@ -37,8 +38,8 @@ impl Sources<'_> {
         Sources { task, nodes: nodes.into() }
     }
 
-    /// An index of a range from which on some node has entries. That is the first one, or else the beginning of what the
-    /// nodes have kept.
+    /// The first index in a range that some peer can supply: the range's start, or else the oldest entry that
+    /// the peers have kept.
     pub(super) async fn first_available(&mut self, range: Gap) -> Result<Option<u64>, Fault> {
         if self.has(range.first, range).await? {
             return Ok(Some(range.first));

@@ -10,7 +10,7 @@ const REFUSAL_HISTORY_SECONDS: usize = 128;
 /// include the entries after the last checkpoint, which are replayed.
 #[derive(Clone, Debug, Default)]
 pub struct Decisions {
-    /// Transactions that were done.
+    /// The number of successful transactions.
     pub done: u64,
     /// Transactions that were refused, by reason.
     pub refused: BTreeMap<Refusal, u64>,

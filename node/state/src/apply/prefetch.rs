@@ -1,6 +1,7 @@
-//! Reads the records of an entry before it is applied, so that the ledger is not locked while the disk works.
+//! Reads the records of an entry before it is applied, so that the ledger is not locked during disk reads.
 //!
-//! The ledger knows the records of ticks and of its most frequent transactions. Dry runs find all others.
+//! For ticks and the most frequent transaction types, the ledger can list the needed records. For all others,
+//! dry runs find them.
 
 use crate::State;
 use crate::batch::Batch;
@@ -10,11 +11,13 @@ use std::collections::BTreeMap;
 use std::future::ready;
 use std::sync::atomic::Ordering;
 
-/// The transactions whose records are fetched together. The ledger is locked while those are decoded.
+/// The number of transactions whose records are fetched together. The ledger is locked while the records are
+/// decoded.
 const TRANSACTIONS_PER_STEP: usize = 256;
-/// The earlier transactions that may still wait for their turn. Each takes a slot for its answer.
+/// The number of earlier transactions that may still be waiting to be applied. Each needs a slot in the
+/// request table for its answer.
 const TRANSACTIONS_AHEAD: usize = 2_048;
-/// The dry runs whose reads overlap.
+/// The number of dry runs whose disk reads run in parallel.
 const DRY_RUNS_PER_STEP: usize = 16;
 
 impl State {
@@ -31,7 +34,7 @@ impl State {
             retry(|_| async { self.fetch_known_records(stamp, step, transactions.len()) }).await;
         }
 
-        // The transactions of the cluster and of the nation are rare, and may do much work.
+        // Skip the transactions of the nodes and of the national agency: they are rare, and may be expensive.
         let mut by_type: BTreeMap<&str, Vec<&Transaction>> = BTreeMap::new();
         for transaction in transactions {
             if !matches!(transaction.caller, Caller::Node | Caller::National) {

@@ -1,4 +1,4 @@
-//! Transactions with their senders and seals, as the log keeps them.
+//! Transactions with their senders and sender signatures, as the log stores them.
 
 use ledger::{Sender, Senders, Transaction};
 use serde::de::{SeqAccess, Visitor};
@@ -18,13 +18,13 @@ pub struct SenderSignature {
     pub seal: Vec<u8>,
 }
 
-/// Transactions in the order of the log, with the seals of the messages in which they came.
+/// Transactions in log order, with the sender signatures of the messages in which they arrived.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SignedTransactions {
     /// The transactions.
     #[serde(deserialize_with = "deserialize_transactions")]
     pub transactions: Vec<Transaction>,
-    /// The seals. Messages without a seal have none.
+    /// The sender signatures, one for each signed message.
     pub seals: Vec<SenderSignature>,
     /// The senders. They are encoded apart, because programs before rule level 6 do not know them.
     #[serde(skip)]
@@ -34,8 +34,8 @@ pub struct SignedTransactions {
 /// The number of transactions for which memory may be allocated before they are decoded: a full batch of the API.
 const MAX_PREALLOCATED_TRANSACTIONS: usize = 8 << 10;
 
-/// Decodes the transactions of an entry. serde preallocates only a megabyte, so it would have to copy those of a full
-/// entry.
+/// Decodes the transactions of an entry. serde's default preallocates only a megabyte, so a full entry would
+/// cause a reallocation.
 fn deserialize_transactions<'de, D: Deserializer<'de>>(
     deserializer: D,
 ) -> Result<Vec<Transaction>, D::Error> {
@@ -90,9 +90,9 @@ impl SignedTransactions {
         self.seals.append(&mut more.seals);
     }
 
-    /// The size of the seals in a log entry, roughly.
+    /// The approximate size of the sender signatures in a log entry.
     pub fn signature_bytes(&self) -> usize {
-        /// The numbers and lengths in a seal.
+        /// The size of a signature's number and length fields.
         const FIXED_BYTES: usize = 16;
         /// The position and the hash of a malformed transaction.
         const MALFORMED_BYTES: usize = 36;

@@ -11,7 +11,7 @@ const IDLE_AFTER: Duration = Duration::from_millis(50);
 
 #[derive(Default)]
 pub(crate) struct Pacer {
-    /// None if the checkpoint is urgent.
+    /// When the last entry was applied. None disables pauses, as for an urgent checkpoint.
     last_entry: Mutex<Option<Instant>>,
     last_pause: Mutex<Option<Instant>>,
 }

@@ -76,7 +76,7 @@ pub(crate) fn encode_footer(records: u64, hash: [u8; 32]) -> Vec<u8> {
     with_checksum(footer)
 }
 
-/// A file is synced in steps of this size, because one large sync would hold up those of the log.
+/// Files are synced in steps of this size, because one large sync would delay the syncs of the Raft log.
 const SYNC_BYTES: u64 = 4 << 20;
 
 /// Writes a container.
@@ -267,8 +267,8 @@ impl BlockReader {
         Ok(reader)
     }
 
-    /// The next block, or none after the last one. Then the footer, the hash and the end of the
-    /// file were verified too.
+    /// The next block, or none after the last one. Before returning none, it verifies the footer, the hash
+    /// and the end of the file.
     pub(crate) fn next_block(&mut self) -> Result<Option<Block>, Fault> {
         if self.is_finished {
             return Ok(None);

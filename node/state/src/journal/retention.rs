@@ -8,12 +8,12 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-/// A gap that the journal is set to keep, at least in part.
+/// A gap that is worth filling, because the retention limit would keep at least part of it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct WantedGap {
     /// The missing entries.
     pub gap: Gap,
-    /// The bytes of its newest entries that would be kept. None if all are.
+    /// How many bytes of the gap's newest entries fit within the retention limit. None if there is no limit.
     pub room: Option<u64>,
 }
 
@@ -27,7 +27,8 @@ impl JournalFiles {
         files
     }
 
-    /// The first index of the newest file that is no longer kept. From now on, nothing before it is wanted.
+    /// The first index of the newest file beyond the retention limit. Also records it, so that earlier gaps
+    /// are not filled.
     pub(super) fn newest_expired(&self) -> Option<u64> {
         let keep_bytes = self.keep_bytes?;
         let mut bytes = 0;
@@ -39,7 +40,8 @@ impl JournalFiles {
         Some(expired.first)
     }
 
-    /// The gaps that are worth filling, the newest first. What was pruned is not, or it would be fetched again and again.
+    /// The gaps that are worth filling, the newest first. Pruned ranges are excluded, or they would be
+    /// fetched again and again.
     pub(crate) fn wanted_gaps(&self) -> Vec<WantedGap> {
         let gaps = self.open_gaps(&self.backfills()).into_iter().rev();
         let Some(keep_bytes) = self.keep_bytes else {
@@ -50,7 +52,7 @@ impl JournalFiles {
         let wanted = |gap: Gap| {
             let newer = files.iter().filter(|file| file.first > gap.last).map(|file| file.length());
             let room = keep_bytes.saturating_sub(newer.clone().sum());
-            // Pruning leaves the room of less than one file, too.
+            // Pruning leaves up to one file's size unused, so require more room than that.
             let has_room = room > newer.max().unwrap_or(0);
             (has_room && gap.first > pruned_from).then_some(WantedGap { gap, room: Some(room) })
         };

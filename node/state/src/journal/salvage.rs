@@ -19,13 +19,13 @@ use std::sync::Arc;
 /// A segment or a backfill file.
 struct SourceFile {
     path: PathBuf,
-    /// The indexes for which it is responsible.
+    /// The range of log indexes that the file covers.
     first: u64,
     last: u64,
     /// The offset at which its records end. None if some may be missing after the last one.
     length: Option<u64>,
     gaps: Arc<[Gap]>,
-    /// What it knows, in order. None until it is needed.
+    /// The file's content, in order. None until it is first needed.
     spans: Option<VecDeque<Span>>,
 }
 
@@ -79,7 +79,7 @@ impl SourceFile {
 
     /// The intact record with which these bytes begin, and its length. Its index must be at least `lowest`.
     fn record_at(&self, bytes: &[u8], lowest: u64) -> Result<Option<(StoredRecord, usize)>, Fault> {
-        // A search computes few checksums, because few bytes look like an index of this file.
+        // Check the index first, so that the byte-by-byte search rarely has to compute a checksum.
         if !claimed_index(bytes).is_some_and(|index| (lowest..=self.last).contains(&index)) {
             return Ok(None);
         }
@@ -104,7 +104,7 @@ impl SourceFile {
     }
 }
 
-/// What the journals know of an index.
+/// The result of looking up a log index in the journals.
 #[derive(Debug, PartialEq, Eq)]
 pub enum SalvagedEntry {
     /// Its record.
@@ -117,9 +117,9 @@ pub enum SalvagedEntry {
 
 /// The journals of several data directories.
 pub struct SalvagedJournals {
-    /// The files that have not begun yet, the last one first.
+    /// The files that start after the last index read, in descending order.
     waiting: Vec<SourceFile>,
-    /// The files in which the last index that was read lies.
+    /// The files that cover the last index read.
     current: Vec<SourceFile>,
     covered: u64,
 }
@@ -204,8 +204,8 @@ impl SalvagedJournals {
         Ok(SalvagedEntry::MissingUntil(next_known - 1))
     }
 
-    /// Reads the entries up to `last`, and returns those that no journal has. If a data directory is given, they become
-    /// its journal.
+    /// Reads the entries up to `last`, and returns the ranges that no journal has. If `data_dir` is given,
+    /// the merged journal is written there.
     pub fn merge(&mut self, last: u64, data_dir: Option<&Path>) -> Result<Vec<Gap>, Fault> {
         let settings = StateSettings::offline();
         let open =

@@ -1,4 +1,5 @@
-//! The segment files of the journal and MARK: their encoding, and how they are read. `journal.rs` shows the layout.
+//! The encoding and reading of the journal's segment files and of its file MARK, which records the synced
+//! position. `journal.rs` shows the layout.
 
 pub(crate) mod backfill;
 mod open;
@@ -75,8 +76,9 @@ pub(crate) struct Mark {
 }
 
 impl Mark {
-    /// The number of durable bytes in a segment with this first index and length. Nothing is known to be durable in a
-    /// segment that began after MARK. An earlier one had at least its head, so an empty file is damage and no torn write.
+    /// The number of bytes that must be durable in a segment with this first index and length. Zero if the
+    /// segment was created after MARK was written. An earlier segment has at least its head, so an empty file
+    /// is damage rather than a torn write.
     pub(crate) fn durable_length(&self, first: u64, length: u64) -> u64 {
         match first.cmp(&self.segment) {
             std::cmp::Ordering::Less => length.max(FIRST_RECORD_OFFSET),
@@ -174,7 +176,7 @@ pub(crate) struct JournalFiles {
     pub(crate) backfills: RwLock<Backfills>,
     /// The size at which a file is closed.
     pub(crate) segment_bytes: u64,
-    /// The first index of the newest file that was pruned since the start.
+    /// The first index of the newest file that was pruned since the node started.
     pub(crate) pruned_from: AtomicU64,
     /// The size of the old segments that are kept. None keeps all.
     pub(crate) keep_bytes: Option<u64>,
@@ -427,7 +429,8 @@ impl<R: Read> RecordReader<R> {
     }
 }
 
-/// Passes the records with these indexes to `visit`, until that returns false. `suspect` gets a damaged file.
+/// Passes the records with these indexes to `visit`, until that returns false. A damaged file is reported to
+/// `suspect`.
 pub(super) fn visit_records(
     journal: &JournalFiles,
     backfills: &Backfills,

@@ -43,7 +43,7 @@ impl State {
         if !should_continue(0) {
             return Ok(None);
         }
-        // The content of each resident part, by its name. Short hashes of both save memory.
+        // Maps the name of each resident part to its content. Both are hashed to save memory.
         let mut in_memory = HashMap::new();
         let mut inspect = |name: &[u8], bytes: &[u8]| {
             in_memory.insert(xxh3_64(name), content_hash(name, bytes));

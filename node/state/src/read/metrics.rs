@@ -1,4 +1,4 @@
-//! The figures by which an operator sees that the disk or the ledger's lock holds a node back.
+//! Metrics that show whether the disk or the ledger's lock slows a node down.
 
 use crate::Steps;
 use crate::miss::OnMiss;
@@ -8,18 +8,18 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use std::time::Instant;
 
-/// Counts the reads of a state. All clones share their figures.
+/// The read metrics of a state. All clones share the same counters.
 #[derive(Clone, Debug)]
 pub struct ReadMetrics {
     /// The reads from disk, by the kind of block.
     pub misses: Family<[(&'static str, &'static str); 1], Counter>,
-    /// Those of them during which the ledger was locked.
+    /// The disk reads during which the ledger was locked.
     pub locked_reads: Counter,
     /// The times to read and verify a block.
     pub read_times: Histogram,
     /// The times that queries, dry runs and entries have waited for the ledger's lock.
     pub lock_waits: Histogram,
-    /// Called before each read. Tests use it to hold one back.
+    /// Called before each disk read. Tests use it to delay a read.
     pub before_read: Steps,
     begun: Counter,
     ended: Counter,
@@ -41,7 +41,7 @@ impl Default for ReadMetrics {
 }
 
 impl ReadMetrics {
-    /// The number of reads that have ended, also with an error.
+    /// The number of finished reads, including failed ones.
     pub fn ended(&self) -> u64 {
         self.ended.get()
     }
@@ -51,7 +51,7 @@ impl ReadMetrics {
         self.ended() < self.begun.get()
     }
 
-    /// Makes a read from disk, and notes it.
+    /// Runs a disk read, and records its metrics.
     pub(crate) fn time_read<T>(&self, kind: BlockKind, on_miss: OnMiss, read: impl FnOnce() -> T) -> T {
         let kind = match kind {
             BlockKind::Keys => "keys",

@@ -19,7 +19,7 @@ struct Slot {
     bytes: [u8; SLOT_BYTES],
 }
 
-/// A sheet that takes a limited amount of memory.
+/// An array of an audit's running totals that takes a limited amount of memory.
 pub(crate) struct ScratchSheet {
     path: PathBuf,
     /// None if all numbers fit into memory.

@@ -29,8 +29,8 @@ impl ReadView {
 }
 
 impl State {
-    /// Writes a checkpoint, and returns a view of it without the remembered answers. Entries are applied meanwhile. Fails
-    /// if the disk cannot be read or written, or its content is damaged.
+    /// Writes a checkpoint, and returns a view of it without the stored answers to requests. Entries are
+    /// applied meanwhile. Fails if the disk cannot be read or written, or its content is damaged.
     pub fn read_view(&self) -> Result<ReadView, Fault> {
         let inner = &self.inner;
         let mut writing = inner.writing.lock();

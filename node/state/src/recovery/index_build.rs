@@ -1,7 +1,8 @@
 //! Builds the keys of the indexes from the records, by an external sort on all cores.
 //!
-//! Each slice of the parts gives a sorted run, and rounds of merges make one run of them. The runs lie beside the generations,
-//! in a folder that is named after the digest of the parts. A build that was stopped keeps each one that it can verify.
+//! Each slice of the parts yields a sorted run, and rounds of merges combine the runs into one. They are
+//! stored next to the generations, in a folder named after the digest of the parts. An interrupted build
+//! reuses every run that it can verify.
 
 use super::load;
 use crate::poison::Poison;
@@ -26,7 +27,7 @@ const THREAD_MEMORY_BYTES: usize = 128 << 20;
 /// More threads would only wait for the disk, and their merges would need too many open files.
 const MAX_THREADS: usize = if cfg!(test) { 1 } else { 8 };
 
-/// Gives a store without keys those of its records.
+/// Builds the index keys of a store from its records.
 pub(super) fn build(store: &Arc<Store>, manifest: &Manifest, settings: &StateSettings) -> Result<(), Fault> {
     let steps = &settings.steps;
     let digest = hex::encode(manifest.digest.bytes());
@@ -93,7 +94,8 @@ fn keys_between(
     until: &[u8],
     settings: &StateSettings,
 ) -> Result<Vec<KeyChange>, Fault> {
-    // Damage must end only this build, because its caller may have another copy of the state.
+    // Use a separate poison, so that damage fails only this build. The caller may have another copy of the
+    // state.
     let poison = Arc::<Poison>::default();
     poison.run("build indexes", &store.dir, || {
         let mut tables =

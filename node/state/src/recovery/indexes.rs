@@ -15,10 +15,10 @@ use std::sync::Arc;
 /// The number of parts that are compared before their keys are written, and their records are dropped.
 const PARTS_PER_STEP: usize = if cfg!(test) { 3 } else { 2_000 };
 
-/// Gives a new store its keys, starting from those of an older one.
+/// Derives a new store's index keys from those of an older store.
 ///
-/// It does nothing if the older store has less than half of the bytes, or is damaged. The new store then has no list of
-/// runs, so its keys are built when it is loaded.
+/// It does nothing if the older store is less than half as large, or is damaged. The new store then has no
+/// list of runs, so its keys are built when it is loaded.
 pub(super) fn reuse_keys(older: &Arc<Store>, store: &Arc<Store>, manifest: &Manifest, steps: &Steps) {
     if older.parts().bytes() < store.parts().bytes() / 2 {
         return;

@@ -10,7 +10,7 @@ use std::sync::Arc;
 /// The number of parts that are loaded before records are evicted.
 const PARTS_PER_STEP: usize = 5_000;
 
-/// A ledger before genesis whose records are on this disk.
+/// An empty ledger that reads its records from `disk`.
 fn empty_ledger(disk: &Arc<CheckpointReader>) -> Box<ledger::State> {
     ledger::State::with_storage(&(disk.clone() as Arc<dyn Storage>)).into()
 }
@@ -31,7 +31,8 @@ fn open_table(ledger: &mut ledger::State, disk: &CheckpointReader, table: u8) ->
     ledger.open_table(&name, &parts.read(&name, location)?).map_err(|e| undecodable(disk, &name, &e))
 }
 
-/// Loads only what rules may need at any time. Of most tables, this is the last part.
+/// Loads a ledger with only the parts that must always be in memory. For most tables, that is just the last
+/// part.
 pub(crate) fn lazily(
     disk: &Arc<CheckpointReader>,
     settings: &StateSettings,
@@ -40,7 +41,7 @@ pub(crate) fn lazily(
     load_tables(disk, settings, ledger::State::TABLES, on_progress)
 }
 
-/// Like [`lazily`], but without the remembered answers, of which the country has millions.
+/// Like [`lazily`], but without the stored answers to requests, of which there are millions.
 pub(crate) fn without_requests(
     disk: &Arc<CheckpointReader>,
     settings: &StateSettings,
@@ -81,8 +82,8 @@ fn undecodable(disk: &CheckpointReader, name: &[u8], error: &DecodeError) -> Fau
     disk.store.corrupt(format!("part {}: {error}", hex::encode(name)))
 }
 
-/// Loads a part. Fails if the rule level in force is unknown to this program, which then may not be able to decode the
-/// next parts. The first part has that level.
+/// Loads a part. Fails if this program does not know the ledger's rule level, because it might not be able to
+/// decode the next parts. The level is stored in the first part.
 fn load_part(
     ledger: &mut ledger::State,
     disk: &CheckpointReader,

@@ -16,8 +16,8 @@ pub fn needs_snapshot(fault: &Fault, dir: &Path) -> bool {
     matches!(fault, Fault::Corrupt { place, .. } if is_in(place, "sm") || is_in(place, "snap"))
 }
 
-/// Sets the snapshots with a damaged head aside, if a log that begins after `purged` can replace them. Returns true if there
-/// were any.
+/// Quarantines the snapshots with a damaged head, if an intact snapshot and the log after `purged` can
+/// rebuild the state. Returns true if any were moved.
 pub fn replace_snapshots_by_log(dir: &Path, purged: u64) -> Result<bool, Fault> {
     let (intact, damaged) = snapshot::list(&dir.join("snap"), None)?;
     if damaged.is_empty() || intact.first().map_or(0, |newest| newest.applied.index()) < purged {
@@ -59,7 +59,8 @@ pub fn seed_with_intact_parts(dir: &Path) -> Result<(), Fault> {
     snapshot::write_list(&folder, &head, &intact, &Steps::default())
 }
 
-/// Makes a collected snapshot the only one. The next start rebuilds the state from it.
+/// Replaces all snapshots with the one assembled from salvaged parts. The next start rebuilds the state from
+/// it.
 pub fn replace_snapshots_with(collected: &Snapshot) -> Result<(), Fault> {
     let snap = collected.path.with_file_name("");
     let name = snap.join(format!("{}.pages", collected.id));

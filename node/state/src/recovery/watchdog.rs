@@ -1,8 +1,8 @@
-//! Opens a generation, and tells wrong bytes from a disk that stalls.
+//! Opens a generation, and distinguishes corrupt files from a stalled disk.
 //!
-//! sled may hang or panic at damaged files, but also at a failed sync or a stalled read. So neither is damage by itself: the node
-//! exits, and tries again. Only an attempt that gets stuck twice in a row, each time on files that can be read and synced at that
-//! moment, is taken for wrong bytes.
+//! sled may hang or panic on damaged files, but also on a failed sync or a stalled read. So a hang or panic
+//! alone does not prove damage: the node exits, and tries again. A generation counts as corrupt only if
+//! opening it gets stuck twice in a row, each time while its files can be read and synced.
 
 use super::{Generation, generation_dir};
 use crate::poison::Poison;
@@ -21,11 +21,12 @@ const BUSY_TIMEOUT: Duration = Duration::from_secs(10);
 const BUSY_RETRY_INTERVAL: Duration = Duration::from_millis(50);
 /// The interval at which the watchdog looks for progress.
 const WATCHDOG_INTERVAL: Duration = Duration::from_millis(200);
-/// sled reads all its files before it shows progress. The watchdog waits one more timeout for each such number of bytes.
+/// sled reads all its files before it shows progress. So the watchdog adds one timeout for every this many
+/// bytes.
 const BYTES_PER_OPEN_TIMEOUT: u64 = 1 << 30;
-/// The time within which a disk that works answers for all files of a generation.
+/// The time within which a healthy disk must read and sync all files of a generation.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
-/// This file is in a generation whose last attempt got stuck while the disk worked.
+/// A marker file in a generation: the last attempt to open it got stuck although the disk worked.
 const STUCK: &str = "STUCK";
 
 /// The reason for which a generation is not used.
@@ -48,7 +49,8 @@ impl From<Fault> for RecoveryError {
 
 type Opened = Result<Generation, RecoveryError>;
 
-/// Opens a generation, verifies its digests, and builds its indexes if it lacks them. That may take any time.
+/// Opens a generation, verifies its digests, and builds its indexes if it lacks them. Building them has no
+/// timeout.
 pub(super) fn open(dir: &Path, number: u64, settings: &StateSettings, poison: &Arc<Poison>) -> Opened {
     let folder = generation_dir(dir, number);
     let mark = folder.join(STUCK);
@@ -88,7 +90,7 @@ pub(super) fn open(dir: &Path, number: u64, settings: &StateSettings, poison: &A
     Ok(generation.with_keys(settings)?)
 }
 
-/// True if the disk soon reads and syncs the files of a generation.
+/// True if the files of a generation can be read and synced within `PROBE_TIMEOUT`.
 fn is_working(folder: &Path) -> bool {
     let folder = folder.to_owned();
     let probe = host::start_thread("probe-disk", move || host::probe_files(&folder));

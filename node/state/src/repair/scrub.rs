@@ -15,7 +15,7 @@ use crate::{State, files};
 use host::fault::Fault;
 use std::sync::Arc;
 
-/// The scrubbing of one target.
+/// The progress of scrubbing one target.
 pub struct StateScrub {
     state: State,
     target: ScrubTarget,
@@ -106,7 +106,8 @@ impl State {
         self.inner.repairs.fetch_part.get_or_init(|| Box::new(fetch));
     }
 
-    /// Passes on a result of reading the checkpoint or a snapshot. If it reports corruption, they become suspect.
+    /// Passes on the result of reading the checkpoint or a snapshot. If it reports corruption, the checkpoint
+    /// and all snapshots are scrubbed next.
     pub fn suspect_on_corruption<T>(&self, result: Result<T, Fault>) -> Result<T, Fault> {
         if matches!(result, Err(Fault::Corrupt { .. })) {
             self.suspect_parts();
@@ -181,7 +182,8 @@ impl StateScrub {
         }
     }
 
-    /// Tries to get rid of the damage of the last step if no other node has the bytes. Returns true if it is gone.
+    /// Tries to repair the damage found by the last step without a peer, when no peer has the bytes. Returns
+    /// true if the damage is gone.
     pub fn repair_locally(&mut self, damage: &Fault) -> Result<bool, Fault> {
         match (&self.target, &self.requested) {
             (ScrubTarget::Snapshot(_), _) => self.replace_snapshot(damage).map(|_| true),
@@ -226,7 +228,7 @@ impl StateScrub {
         Ok(self.advance(cursor, 0))
     }
 
-    /// Opens the snapshot that is to be scrubbed. One in a single file is verified at once.
+    /// Opens the snapshot to be scrubbed. A single-file snapshot is verified at once.
     fn open_snapshot(&self) -> Result<ScrubCursor, Fault> {
         let Some(snapshot) = self.snapshot() else { return Ok(ScrubCursor::End) };
         if !snapshot.has_pages() {
@@ -237,8 +239,8 @@ impl StateScrub {
         Ok(ScrubCursor::first_page(parts))
     }
 
-    /// Verifies a page and its parts. Each step takes its page from the newest checkpoint, because a round may take days.
-    /// In a snapshot, the parts that it shares with that checkpoint are skipped.
+    /// Verifies a page and its parts. Each step reads its page from the newest checkpoint, because a full
+    /// pass may take days. In a snapshot, the parts shared with that checkpoint are skipped.
     fn scrub_page(&mut self, parts: Arc<Parts>, name: &[u8]) -> Result<ScrubStep, Fault> {
         let latest = self.state.inner.store.read().parts();
         let is_snapshot = self.target != ScrubTarget::Checkpoint;

@@ -1,9 +1,9 @@
 //! Receives another node's snapshot incrementally: only the parts that this node lacks are transferred.
 //!
-//! The folder `snap/incoming/` begins as hard links to this node's own parts. The other node sends the list of its pages,
-//! with the sum of the digests in each. Where this node has another sum, it asks for the names and digests, and then for the
-//! parts that differ. Received parts stay in the folder, so the transfer resumes after a restart, under a new leader, and
-//! for a newer snapshot.
+//! The folder `snap/incoming/` starts with hard links to this node's own parts. The sender lists its pages,
+//! each with the sum of its parts' digests. For each page whose sum differs, this node asks for the names and
+//! digests, and then for the parts that differ. Received parts stay in the folder, so the transfer resumes
+//! after a restart, under a new leader, and for a newer snapshot.
 
 use crate::repair::PartId;
 use crate::snapshot::{self, PageList, Snapshot, SnapshotHead};
@@ -21,11 +21,12 @@ use std::sync::atomic::Ordering;
 pub(crate) const INCOMING_FOLDER: &str = "incoming";
 /// The number of pages whose names are asked for at once.
 const PAGES_PER_REQUEST: usize = 16;
-/// Received parts are made durable when they have this size, and a quarter of the size of all that have arrived.
+/// Received parts are synced once the unsynced ones reach both this size and a quarter of all bytes received
+/// so far.
 const MIN_PERSIST_BYTES: u64 = 256 << 10;
 pub(crate) const RECEIVE_AGAIN_HINT: &str = "nothing: the parts are received again";
 
-/// The exclusive right to use the folder. It is released when this is dropped.
+/// The exclusive right to use the folder `snap/incoming/`. It is released on drop.
 struct ReceivePermit(State);
 
 impl ReceivePermit {
@@ -58,7 +59,7 @@ pub struct IncomingSnapshot {
     parts: Arc<Parts>,
     /// The received parts that are not durable yet.
     writer: Option<PartWriter>,
-    /// The bytes that have arrived since the list did.
+    /// The bytes received since the page list arrived.
     received_bytes: u64,
 }
 
@@ -164,7 +165,7 @@ impl IncomingSnapshot {
         self.compared_pages as u64
     }
 
-    /// The first name of a page. After the last page, it is the end of all names.
+    /// The first part name of a page, or `END_NAME` after the last page.
     fn first_name(&self, page: usize) -> &[u8] {
         self.pages.get(page).map_or(END_NAME, |page| &page.first_name)
     }
@@ -281,8 +282,8 @@ impl IncomingSnapshot {
         })
     }
 
-    /// Runs a step. If it meets corruption, the folder is emptied. The node's own parts may be the damaged ones, so they are
-    /// not linked again.
+    /// Runs a step, and empties the folder if it finds corruption. The node's own parts are not linked in
+    /// again, because they may be the damaged ones.
     fn reset_on_corruption<T>(
         &mut self,
         step: impl FnOnce(&mut IncomingSnapshot) -> Result<T, Fault>,

@@ -111,7 +111,7 @@ impl Inner {
         };
         steps.at("install snapshot kept");
 
-        // If the node stops meanwhile, its next start finds that snapshot, and goes on with the keys.
+        // If the node stops here, its next start finds that snapshot and resumes building the index keys.
         let Generation { store, manifest, ledger } = generation.with_keys(&self.settings)?;
         store.enable_peer_repair(&self.repairs);
 

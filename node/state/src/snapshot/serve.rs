@@ -6,11 +6,11 @@ use crate::store::parts::Parts;
 use std::sync::Arc;
 
 impl State {
-    /// Returns the stored bytes of the first wanted parts, until they have `max_bytes`. The bytes are empty for a part that
-    /// this node does not have.
+    /// Returns the stored bytes of the wanted parts, in order, until they reach `max_bytes`. The bytes are
+    /// empty for a part that this node lacks.
     ///
-    /// It searches the snapshots that are being `sent`, and the last checkpoint. A request for a single part is for a
-    /// repair, so then it searches all other snapshots, too.
+    /// It searches the snapshots that are being `sent`, and the last checkpoint. A request for a single part
+    /// is for a repair, so then it searches all other snapshots, too.
     pub fn parts_for_peer(&self, wanted: &[PartId], sent: &[Arc<Parts>], max_bytes: usize) -> Vec<Vec<u8>> {
         let checkpoint = self.inner.store.read().parts();
         let is_repair = wanted.len() == 1;

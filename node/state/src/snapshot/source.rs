@@ -95,14 +95,14 @@ fn visit_records(reader: &mut BlockReader, visit: PartVisitor<'_>) -> Result<(),
     Ok(())
 }
 
-/// A record in a file of changes.
+/// A record of a differential backup.
 struct Change {
     name: Vec<u8>,
     /// None if the part is the same as in the base.
     bytes: Option<Vec<u8>>,
 }
 
-/// Merges a file of changes with the parts of its base. Both are sorted by name.
+/// Merges a differential backup with the parts of its base. Both are sorted by name.
 struct ChangeMerger<'a, 'b> {
     changes: &'a mut BlockReader,
     /// The records that were read, but not visited yet.
@@ -113,8 +113,8 @@ struct ChangeMerger<'a, 'b> {
 }
 
 impl ChangeMerger<'_, '_> {
-    /// Visits the parts up to and including a part of the base, which is given as its name and bytes. Without one, visits
-    /// all remaining parts.
+    /// Visits all parts up to and including `old`, the name and bytes of a part of the base. If `old` is
+    /// none, visits all remaining parts.
     fn visit_up_to(&mut self, old: Option<(&[u8], &[u8])>) -> Result<(), Fault> {
         loop {
             while self.buffered.is_empty() {

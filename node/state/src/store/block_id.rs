@@ -16,7 +16,7 @@ pub(crate) enum BlockKind {
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) struct BlockId {
-    /// A query may outlive the generation that it has begun with.
+    /// Included because a query may outlive the generation in which it started.
     pub(super) generation: u64,
     pub(super) kind: BlockKind,
     pub(super) file: u64,

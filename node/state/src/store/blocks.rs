@@ -1,6 +1,7 @@
-//! The block cache: verified pages, blocks of keys and single records, of which the least recently used are dropped.
+//! The block cache: an LRU cache of verified pages, blocks of keys and single records.
 //!
-//! Files never change, so a block is never stale. Chunks are left to the ledger's own cache of records.
+//! Files never change, so a block is never stale. Chunks are not cached here, because the ledger has its own
+//! cache of records.
 
 use crate::ReadMetrics;
 use crate::miss::OnMiss;
@@ -12,7 +13,7 @@ use std::io::ErrorKind;
 use std::path::Path;
 use std::sync::Arc;
 
-/// The memory of a cached block beside its bytes.
+/// The memory overhead of each cached block.
 const OVERHEAD_BYTES: usize = 160;
 
 /// The cache of one generation of checkpoints.
@@ -47,7 +48,8 @@ impl BlockCache {
     }
 }
 
-/// The way in which a reader gets its blocks.
+/// A reader's access to blocks: the cache, the blocks already fetched for its query, and what to do on a
+/// miss.
 #[derive(Clone)]
 pub(crate) struct Blocks {
     pub(super) cache: Option<Arc<BlockCache>>,
@@ -59,7 +61,8 @@ impl Blocks {
     /// For scans, and for checks of the files themselves.
     pub(crate) const UNCACHED: Blocks = Blocks { cache: None, held: None, on_miss: OnMiss::Wait };
 
-    /// The block at an offset of a file. `read` reads and verifies it. A reader who must not wait gets an error instead.
+    /// The block at an offset of a file. On a cache miss, `read` reads and verifies it, but a reader that
+    /// must not wait gets an error instead.
     pub(super) fn get(
         &self,
         kind: BlockKind,

@@ -1,8 +1,8 @@
 //! The keys of the ledger's indexes on disk, as a log-structured merge tree (LSM tree).
 //!
-//! A checkpoint writes the keys that were added or removed into a new sorted file, a *run*. A run that is not much
-//! larger than the newer ones is merged with them, so there are few. A large merge takes several checkpoints. Each
-//! checkpoint has a list of its runs:
+//! A checkpoint writes the keys that were added or removed into a new sorted file, a *run*. A run that is not
+//! much larger than the newer ones is merged with them, so there are few runs. A large merge spans several
+//! checkpoints. Each checkpoint has a list of its runs:
 //!
 //! ```text
 //! gen-N/keys/<number>.keys   a run (`keys/run.rs`)
@@ -10,14 +10,16 @@
 //! gen-N/keys/<number>.owner  the log index and the digest of that checkpoint, the length and checksum of each run, and the number of indexes
 //! ```
 //!
-//! A list is written before its checkpoint, so after a crash another checkpoint can get the same number. The list counts
-//! only if its owner is the checkpoint that is opened, and was written by a program with the same indexes.
+//! A list is written before its checkpoint, so after a crash another checkpoint can get the same number. A
+//! list is therefore valid only if its `.owner` file names the checkpoint being opened, and was written by a
+//! program with the same indexes.
 //!
-//! A removed key stays as a tombstone until it is merged into the oldest run. Readers take the newest run that has a key.
-//! Most hashes that they look for are in no run, or in one, and a Bloom filter for each small run tells which.
+//! A removed key stays as a tombstone until it is merged into the oldest run. Readers take the newest run
+//! that has a key. A hash is usually in one run at most, and a Bloom filter for each small run lets readers
+//! skip the others.
 //!
-//! All keys follow from the parts of the ledger. After any damage, the next start therefore removes all runs, and builds
-//! them again from the parts (`recovery/index_build.rs`).
+//! All keys can be derived from the parts of the ledger. After any damage, the next start therefore removes
+//! all runs, and rebuilds them from the parts (`recovery/index_build.rs`).
 
 mod run;
 pub(crate) mod sort;
@@ -47,7 +49,8 @@ const MERGE_PACE: MergePace = MergePace { min_keys: 1 << 20, keys_per_change: 32
 #[derive(Clone, Copy)]
 struct MergePace {
     min_keys: usize,
-    /// The number for each key that the checkpoint changes, so that merges keep up with any load.
+    /// The number of keys to merge for each key that the checkpoint changes, so that merges keep up with any
+    /// load.
     keys_per_change: usize,
 }
 
@@ -103,7 +106,7 @@ pub(crate) struct KeyStore {
     pace: MergePace,
     /// The number of the next run.
     next_run: AtomicU64,
-    /// True if the runs have all keys of the ledger. Only then do checkpoints get a list.
+    /// True if the runs have all keys of the ledger. Only then is a run list written for each checkpoint.
     is_complete: AtomicBool,
 }
 
@@ -139,7 +142,7 @@ impl KeyStore {
             Err(reason) => {
                 *self.runs.write() = Runs::default();
                 self.merges.lock().clear();
-                // A new node has no list yet, nor one that was upgraded.
+                // A missing list is normal on a new or upgraded node, so no reason is logged then.
                 let reason = self.list_path(checkpoint).exists().then(|| reason.to_string());
                 tracing::info!(checkpoint, why = reason, "the indexes are built from the records");
                 self.discard()?;
@@ -160,7 +163,7 @@ impl KeyStore {
         Ok(runs)
     }
 
-    /// Checks the list of the last checkpoint, and its owner.
+    /// Verifies the run list and the `.owner` file of the last checkpoint.
     pub(crate) fn check_list(&self, manifest: &Manifest) -> Result<(), Fault> {
         let listed = self.read_list(manifest.file)?;
         let runs = self.runs();
@@ -172,7 +175,8 @@ impl KeyStore {
         Ok(())
     }
 
-    /// Begins with hard links to the runs of another generation. Returns false if that does not have all its keys.
+    /// Starts from hard links to the runs of an older generation. Returns false if that generation's keys are
+    /// incomplete.
     pub(crate) fn link_from(&self, older: &KeyStore) -> Result<bool, Fault> {
         if !older.is_complete.load(Ordering::Acquire) {
             return Ok(false);
@@ -189,7 +193,7 @@ impl KeyStore {
         Ok(())
     }
 
-    /// Removes all lists, so that the next start builds the keys again.
+    /// Removes all run lists, so that the next start rebuilds the keys.
     pub(crate) fn discard(&self) -> Result<(), Fault> {
         self.is_complete.store(false, Ordering::Release);
         for (name, path) in files::list(&self.dir)? {
@@ -293,8 +297,8 @@ impl KeyStore {
         self.is_complete.store(true, Ordering::Release);
     }
 
-    /// Writes the list of a checkpoint, before the checkpoint is current. Removes the files that neither it nor the
-    /// previous checkpoint needs.
+    /// Writes the run list of a checkpoint, before that checkpoint becomes current. Removes the files that
+    /// neither this checkpoint nor the previous one needs.
     pub(crate) fn commit(&self, manifest: &Manifest) -> Result<(), Fault> {
         if !self.is_complete.load(Ordering::Acquire) {
             return Ok(());
@@ -348,7 +352,7 @@ impl KeyStore {
 }
 
 impl Runs {
-    /// The bytes that tie these runs to a checkpoint.
+    /// The content of the `.owner` file, which ties these runs to a checkpoint.
     fn encode_owner(&self, manifest: &Manifest) -> Vec<u8> {
         let runs: Vec<_> = self.0.iter().map(|run| (run.number, run.bytes, run.checksum)).collect();
         with_checksum(codec::encode(&(
@@ -404,7 +408,8 @@ impl Runs {
         Ok(keys)
     }
 
-    /// The keys of the same set with the same hash. Only the runs whose Bloom filters may contain it are read.
+    /// The keys of the same key set with the same hash. A run is read only if its Bloom filter may contain
+    /// the hash.
     pub(crate) fn keys_with_same_hash(
         &self,
         hash: &StoredKey,

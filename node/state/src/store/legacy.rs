@@ -69,7 +69,7 @@ impl Store {
             let index = manifest.applied.index();
             return Err(self.corrupt(format!("its parts do not have the digest of index {index}")));
         }
-        // Without a head, the old pages do not count, whatever a crash leaves of them.
+        // Remove the head first, so that any old pages left by a crash are ignored.
         self.index.write_batch(vec![(HEAD_KEY.to_vec(), None)])?;
         self.index.sync()?;
         self.remove_rows(PAGE_KEYS_START, PAGE_KEYS_END)?;

@@ -1,4 +1,4 @@
-//! The manifest, which identifies a checkpoint. Its parts and its keys both refer to them.
+//! The manifest, which identifies a checkpoint. Both the stored parts and the index keys refer to it.
 
 use crate::Applied;
 use ledger::digest::Digest;

@@ -1,4 +1,4 @@
-//! Threads that share the reads of a caller who waits for all of them.
+//! A thread pool that runs disk reads in parallel while the caller waits.
 
 use host::Worker;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
@@ -7,7 +7,7 @@ use std::sync::mpsc::channel;
 
 /// The number of jobs that may wait for each thread.
 const QUEUE_CAPACITY: usize = 64;
-/// They mostly wait for the disk.
+/// The size of the pool. It is large because the threads mostly wait for the disk.
 const THREADS: usize = 32;
 /// Fewer reads are not worth waking other threads.
 const MIN_PARALLEL_READS: usize = 4;

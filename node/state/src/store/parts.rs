@@ -5,12 +5,13 @@
 //! pages/<number>   "GJPAGE01" | head: the number | the first name of a page -> the locations of its parts | a trailer
 //! ```
 //!
-//! A page has the locations of up to 128 parts, in the order of their names. Only the list of the pages is in memory. Newer
-//! parts go into a new file, and so do the pages that name them (`parts/writer.rs`). An older version therefore stays
-//! readable for as long as somebody has its list and its files: a snapshot, an audit, or a transfer to another node.
+//! A page has the locations of up to 128 parts, in the order of their names. Only the list of the pages is in
+//! memory. Newer parts go into a new file, and so do the pages that point to them (`parts/writer.rs`). An
+//! older version therefore stays readable for as long as a snapshot, an audit or a transfer to another node
+//! holds its list and its files.
 //!
-//! A page is verified against the checksum in the list, and a part against the digest in its page. A damaged part is
-//! repaired with the copy of a peer (`parts/repair.rs`).
+//! A page is verified against the checksum in the list, and a part against the digest in its page. A damaged
+//! part is repaired with the copy of a peer (`parts/repair.rs`).
 
 mod file_set;
 mod page;
@@ -40,7 +41,8 @@ use std::sync::Arc;
 /// The first bytes of a file of parts, and of a file of pages.
 pub(crate) const PARTS_MAGIC: &[u8; 8] = b"GJPART01";
 pub(crate) const PAGES_MAGIC: &[u8; 8] = b"GJPAGE01";
-/// The name of the trailer, which is the last record in both. It sorts after the names of all parts.
+/// The key of the trailer, the last record in a file of parts or pages. It sorts after the names of all
+/// parts.
 pub(crate) const END_NAME: &[u8] = &[0xff];
 
 /// Receives the name and the bytes of a part.
@@ -53,7 +55,7 @@ type RowVisitor<'a> = &'a mut dyn FnMut(&[u8], Row) -> Result<ControlFlow<()>, F
 pub(crate) struct Summary {
     /// The sum of the digests of all parts.
     pub(crate) digest: Digest,
-    /// The rows know of all changes after this log index, but not of earlier ones.
+    /// The rows' `changed_at` is reliable only for changes after this log index.
     pub(crate) tracked_since: u64,
     /// The files with live parts.
     pub(crate) live: Vec<LiveBytes>,
@@ -237,7 +239,7 @@ impl Parts {
         self.scan_while(from, until, &mut |name, row| visit(name, row).map(ControlFlow::Continue))
     }
 
-    /// The first names and digests of a range, up to this number.
+    /// The names and digests of the first `limit` parts in a range.
     pub fn names(&self, from: &[u8], until: &[u8], limit: usize) -> Result<Vec<(Vec<u8>, Digest)>, Fault> {
         self.names_in(from, until, limit, &Blocks::UNCACHED)
     }
@@ -279,7 +281,8 @@ impl Parts {
         Ok(())
     }
 
-    /// The sum of the digests in a range of names, if a page has just this range. Nothing is read.
+    /// The sum of the digests in a range of names, if a page covers exactly this range. This needs no disk
+    /// read.
     pub(crate) fn page_digest(&self, from: &[u8], until: &[u8]) -> Option<Digest> {
         let number = self.page_of(from);
         let page = self.pages.get(number)?;

@@ -19,9 +19,10 @@ use std::sync::Arc;
 pub(crate) struct CheckpointReader {
     pub(crate) store: Arc<Store>,
     poison: Arc<Poison>,
-    /// The checkpoint that is read, unless it is always the last one.
+    /// The pinned checkpoint. If none, the latest checkpoint is read.
     pinned: Option<PinnedCheckpoint>,
-    /// Only the ledger to which entries are applied has a cache. The readers of any other one always wait for the disk.
+    /// Only the live ledger, to which entries are applied, has a cache. Readers of any other ledger always
+    /// wait for the disk.
     cache: Option<Arc<BlockCache>>,
 }
 
@@ -32,7 +33,7 @@ struct PinnedCheckpoint {
 }
 
 impl CheckpointReader {
-    /// Reads the last checkpoint, whichever that is.
+    /// Creates a reader that always reads the latest checkpoint.
     pub(crate) fn latest(store: Arc<Store>, poison: Arc<Poison>) -> CheckpointReader {
         CheckpointReader { store, poison, pinned: None, cache: None }
     }
@@ -42,7 +43,7 @@ impl CheckpointReader {
         CheckpointReader { cache: Some(Arc::new(cache)), ..self }
     }
 
-    /// Reads the checkpoint that is the last one now. No checkpoint may be under way.
+    /// Creates a reader that is pinned to the current checkpoint. No checkpoint may be in progress.
     pub(crate) fn pinned(store: Arc<Store>, poison: Arc<Poison>) -> CheckpointReader {
         let pinned = PinnedCheckpoint { parts: store.parts(), runs: store.keys.runs() };
         CheckpointReader { store, poison, pinned: Some(pinned), cache: None }
@@ -62,7 +63,8 @@ impl CheckpointReader {
         }
     }
 
-    /// Reads an item of the parts for each request. If they are damaged, the next start rebuilds the generation.
+    /// Runs `read` on the parts for each request. If they are damaged, the next start rebuilds the
+    /// generation.
     fn read_from_parts<A: Clone + Send + Sync + 'static, B: Send + 'static>(
         &self,
         requests: &[A],
@@ -96,7 +98,7 @@ impl CheckpointReader {
     ) -> Vec<B> {
         let (on_miss, held) = if self.cache.is_some() { OnMiss::current() } else { (OnMiss::Wait, None) };
         let in_memory = Blocks { cache: self.cache.clone(), held, on_miss: OnMiss::Unwind };
-        // A real fault comes again when the request is read from disk.
+        // Errors can be ignored here, because a real fault recurs when the request is read from disk.
         let look_up = |request| self.cache.as_ref().and_then(|_| read(request, &in_memory).ok());
         let found: Vec<Option<B>> = requests.iter().map(look_up).collect();
         let missing = requests.iter().zip(&found).filter(|(_, found)| found.is_none());
@@ -119,7 +121,7 @@ impl CheckpointReader {
         found.into_iter().map(|found| found.unwrap_or_else(&mut next)).collect()
     }
 
-    /// A read for a later time, whose failure poisons the state.
+    /// Wraps a read as a deferred fetch, whose failure poisons the state.
     fn later(&self, read: impl Fn() -> Result<(), Fault> + Send + Sync + 'static) -> Fetch {
         let store = self.store.clone();
         let poison = self.poison.clone();
@@ -130,8 +132,8 @@ impl CheckpointReader {
         })
     }
 
-    /// After an error, poisons the state, and unwinds the rule that waits. This does not use `panic!`, because the fault
-    /// is logged already, and a panic would be logged as a bug.
+    /// On an error, poisons the state and unwinds the calling rule. This does not use `panic!`, because the
+    /// fault is logged already, and a panic would be logged as a bug.
     fn or_unwind<T>(&self, result: Result<T, Fault>) -> T {
         match self.poison.set_on_error(result) {
             Ok(value) => value,

@@ -26,7 +26,7 @@ pub(crate) struct CheckpointWriter<'a> {
 }
 
 impl Store {
-    /// Begins a checkpoint at this position, after the one of the last manifest.
+    /// Begins a checkpoint at the position `applied`, as the successor of `last`.
     pub(crate) fn begin_checkpoint(
         &self,
         last: &Manifest,
@@ -59,8 +59,8 @@ impl Store {
         open.expect("the writer is open until it is finished").finish(steps)
     }
 
-    /// Compaction: copies the live parts of mostly stale files, or of many small ones, into a new file. Payments need the
-    /// next checkpoint soon, so the rest of a large file waits for the next call.
+    /// Compaction: copies the live parts of mostly stale files, or of many small files, into a new file. Each
+    /// call copies a limited amount, so that the next checkpoint is not delayed.
     pub(crate) fn compact(&self, last: Manifest, steps: &Steps) -> Result<Manifest, Fault> {
         let parts = self.parts();
         let candidates = parts.compaction_candidates();
@@ -108,7 +108,7 @@ impl CheckpointWriter<'_> {
         Ok(())
     }
 
-    /// Writes a part, or removes it if there are no bytes. The ledger's own record comes first.
+    /// Writes a part, or removes it if there are no bytes. The ledger's root record must be written first.
     pub(crate) fn write_part(&mut self, name: &[u8], bytes: Option<&[u8]>) -> Result<(), Fault> {
         let Some(bytes) = bytes else { return self.writer.remove(name) };
         self.writer.write_part(name, bytes, self.manifest.applied.index())?;
@@ -134,7 +134,7 @@ impl CheckpointWriter<'_> {
                 is_pages_only: true,
             }
         };
-        // Each file ends with the rows that commit it, so that a start can replay its entry into sled.
+        // Each file ends with the rows that commit it, so that recovery can redo the update of sled.
         let trailers = |parts: &Parts| {
             let head = head_of(parts);
             Trailers {

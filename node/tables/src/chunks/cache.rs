@@ -1,7 +1,8 @@
 //! The record cache: evicts clean records with the CLOCK algorithm, and fetches them from storage on a miss.
 //!
-//! A miss fetches a whole chunk. Later, [`Chunks::trim_fetched`] keeps the records of it that were used, and drops the
-//! others. The hand of the eviction goes round all chunks, and evicts the records that were not used since its last visit.
+//! A miss fetches a whole chunk. Later, [`Chunks::trim_fetched`] keeps the chunk's used records, and drops
+//! the others. The CLOCK hand sweeps over all chunks, and evicts the records that were not used since its
+//! last visit.
 
 use super::group::{CHUNKS_PER_GROUP, FetchedChunk, UsedBits};
 use super::{CHUNK_LEN, Chunks, RecordMask, Records};
@@ -96,7 +97,7 @@ impl<T> Chunks<T> {
         fetched.first_records.get(offset).unwrap_or_else(|| &fetched.all_records.get_or_init(read)[offset])
     }
 
-    /// Fetches the chunks of those of these records that are not resident, in parallel.
+    /// Fetches, in parallel, the chunks that contain non-resident records among `row_ids`.
     pub fn prefetch(&self, row_ids: impl Iterator<Item = usize>) {
         let Some(reader) = &self.storage else { return };
         if self.is_fully_resident() {
@@ -136,7 +137,7 @@ impl<T> Chunks<T> {
         self.fetched.len()
     }
 
-    /// Decides if the unused records of a fetched chunk stay resident, too.
+    /// Sets whether the unused records of a fetched chunk stay resident, too.
     pub fn keep_whole_chunks(&mut self, enabled: bool) {
         self.keeps_whole_chunks = enabled;
     }
@@ -165,7 +166,7 @@ impl<T: Clone> Chunks<T> {
         chunk.resident = wanted;
     }
 
-    /// Keeps these records in memory, too, and those that readers have fetched and used.
+    /// Makes the records in `extra` resident, along with the chunk's fetched records that readers have used.
     pub(super) fn make_resident(&mut self, number: usize, extra: RecordMask) {
         let used = self.fetched(number).map_or(0, |fetched| fetched.used.get() & fetched.decoded());
         let chunk = self.chunk_mut(number);
@@ -174,8 +175,9 @@ impl<T: Clone> Chunks<T> {
         self.set_resident(number, wanted);
     }
 
-    /// Drops the fetched chunks. Their used records become resident, or all decoded ones if there is enough memory.
-    /// Nothing is read from storage, because the caller holds up all other users of the table.
+    /// Drops the fetched chunks. Their used records become resident, or all decoded ones if there is enough
+    /// memory. Nothing is read from storage, because the caller has exclusive access and blocks all other
+    /// users of the table.
     pub fn trim_fetched(&mut self) {
         let mut numbers = Vec::new();
         while self.fetched.len() > 0

@@ -1,7 +1,7 @@
 //! The bookkeeping of full chunks: which records are resident, dirty and used.
 //!
-//! Most chunks of a large table are history, and nobody reads them. So chunks come in groups, and a group without a
-//! record in memory takes sixteen bytes.
+//! Most chunks of a large table hold old records that nobody reads. So chunks are grouped, and a group
+//! without a resident record takes only sixteen bytes.
 
 use super::{ALL_RECORDS, RecordMask, Records};
 use alloc::boxed::Box;
@@ -97,9 +97,10 @@ impl<T> Chunk<T> {
     }
 }
 
-/// A chunk that was read from storage. Its records count where the chunk has none in memory.
+/// A chunk that was read from storage. Its records are used only where no resident version exists.
 pub(super) struct FetchedChunk<T> {
-    /// The records up to the last one that the read was for. Decoding takes longer than reading.
+    /// The records up to the last one requested. The rest are not decoded, because decoding takes longer than
+    /// reading.
     pub(super) first_records: Vec<T>,
     /// Set by a second read, if a later record is needed.
     pub(super) all_records: OnceBox<Vec<T>>,

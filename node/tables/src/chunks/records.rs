@@ -31,7 +31,7 @@ impl<T> Deref for Records<T> {
 }
 
 impl<T> Records<T> {
-    /// The records as they are now. Later changes do not reach them.
+    /// Returns a copy-on-write snapshot of the records. Later changes do not affect it.
     pub(super) fn share(&mut self) -> Records<T> {
         let shared = match core::mem::take(self) {
             Records::Owned(records) => Arc::new(records),
@@ -43,7 +43,7 @@ impl<T> Records<T> {
 }
 
 impl<T: Clone> Records<T> {
-    /// The records, for a change. They are copied if somebody else still has them.
+    /// Mutable access to the records. They are copied first if they are still shared.
     pub(super) fn make_mut(&mut self) -> &mut [T] {
         if let Records::Shared(shared) = self {
             *self = Records::Owned(core::mem::take(Arc::make_mut(shared)));

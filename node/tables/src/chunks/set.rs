@@ -7,7 +7,8 @@ use core::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
 #[derive(Debug, Default)]
 pub(super) struct ChunkSet {
     words: Vec<AtomicU64>,
-    /// A bit for each word that is not zero. A search skips the others, of which the nation's tables have half a million.
+    /// One bit for each nonzero word, so that a search can skip the zero words. A nationwide table has half a
+    /// million words.
     summary: Vec<AtomicU64>,
     len: AtomicUsize,
 }

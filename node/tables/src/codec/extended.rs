@@ -1,8 +1,8 @@
-//! The extended encoding, for values that have later fields ([`super::later`]).
+//! The extended encoding, for values with fields that were added after a release ([`super::later`]).
 //!
-//! It differs from bincode in one thing: a struct begins with the number of its fields. Fields at its end are
-//! left out if they are one byte of zero, as an absent value is. So a program reads the structs of older
-//! programs, and writes them as they did.
+//! It differs from bincode in one way: a struct begins with the number of its fields. Trailing fields are
+//! omitted if they encode as a single zero byte, as `None` does. So a program can read the structs of older
+//! programs, and writes them with the same bytes.
 
 mod read;
 mod write;
@@ -14,7 +14,7 @@ use super::DecodeError;
 use core::fmt;
 use serde::{de, ser};
 
-/// The name of the type around a later field that is there.
+/// The serde name of the wrapper type around a later field that is set.
 pub(super) const LATER_TYPE_NAME: &str = "later";
 
 impl ser::Error for DecodeError {

@@ -21,7 +21,7 @@ pub struct ReadTime {
     pub index: u64,
 }
 
-/// A call with its effect.
+/// A call with the log position at which it took effect.
 struct Effect {
     /// Reads come after the entry that they show.
     position: Position,
@@ -81,7 +81,8 @@ fn transaction_effects(ops: &[Op]) -> Vec<Effect> {
         let has_one_position = answers.len() == 1;
         for mut effect in answers.into_values() {
             if op.answers().any(is_reversed_before_arrival) {
-                // Its position is that of its reversal, and so does not limit later ones.
+                // This refusal has the position of the reversal, so its send time does not constrain later
+                // positions.
                 effect.invoked = Duration::ZERO;
             } else if has_one_position {
                 // The first attempt may have been decided, even if another client sent it.

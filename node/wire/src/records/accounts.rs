@@ -1,4 +1,4 @@
-//! Writes lists of accounts, and the entries of accounts that have a reference.
+//! Writes lists of accounts, and bookings.
 
 use crate::enums::{write_credit_kind, write_debit_reason};
 use crate::stamp_to_proto;
@@ -38,7 +38,7 @@ pub fn account_sums_to_proto(sums: &AccountSums) -> pb::AccountTotals {
     }
 }
 
-/// An account as the own book of a province must show it.
+/// An account, with the amounts that the province's own book must show for it.
 pub fn book_account_to_proto(account: &BookAccount) -> pb::BookAccount {
     let applications = account.applications.iter().map(|open| pb::OpenApplication {
         application: format_application(open.application),
@@ -69,7 +69,8 @@ pub fn book_account_to_proto(account: &BookAccount) -> pb::BookAccount {
     }
 }
 
-/// An entry of an account in an area. Money that the ledger has returned by itself has no reference.
+/// A booking of an account in an area. `reference` is none for money that the ledger has returned
+/// automatically.
 pub fn booking_to_proto(
     state: &State,
     area: Area,

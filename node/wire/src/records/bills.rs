@@ -1,4 +1,4 @@
-//! Writes bills as they stand, and the money of a relation.
+//! Writes the current state of bills, and the amounts of a relation.
 
 use super::spending::payment_to_proto;
 use crate::stamp_to_proto;
@@ -8,7 +8,7 @@ use ledger::query::relations::Money;
 use ledger::{Fen, State};
 use proto::v1::{self as pb, BillState};
 
-/// A bill, without the reasons for its cash.
+/// A bill. Its `obstacles`, which explain why a part was left to pay in cash, stay empty.
 pub fn bill_to_proto(state: &State, row: &Row) -> pb::BillRow {
     let pb::Payment { payment, at, beneficiary, institution, area, premium, premium_year, bill, .. } =
         payment_to_proto(state, row.payment);
@@ -43,7 +43,7 @@ pub fn bill_state(amount: Fen, recovered: Fen) -> BillState {
     }
 }
 
-/// The parts that relatives are paying.
+/// The share of a bill that each donor currently pays.
 pub fn payers_to_proto(state: &State, parts: &[Part]) -> Vec<pb::BillPayer> {
     let payer = |part: &Part| pb::BillPayer {
         relation: format_relation(state.relations.key(part.relation)),
@@ -53,7 +53,7 @@ pub fn payers_to_proto(state: &State, parts: &[Part]) -> Vec<pb::BillPayer> {
     parts.iter().filter(|part| !part.paying.is_zero()).map(payer).collect()
 }
 
-/// The money of a relation.
+/// The amounts granted, paid, returned and remaining in a relation.
 pub fn relation_money_to_proto(money: Money) -> pb::RelationMoney {
     pb::RelationMoney {
         granted: format_sum(money.granted),

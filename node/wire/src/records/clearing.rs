@@ -94,7 +94,7 @@ pub fn flow_to_proto(((payer, payee), (sum, payments)): ((Province, Province), (
     }
 }
 
-/// The payables and receivables of a province across its border.
+/// The payables and receivables of a province towards other provinces.
 pub fn position_to_proto(position: &ProvincePosition) -> pb::ProvincePosition {
     pb::ProvincePosition {
         province: format_province(position.province),

@@ -48,7 +48,8 @@ pub fn person_to_proto(state: &State, person: PersonNo) -> pb::Person {
     }
 }
 
-/// Later bills may have spent a refund that went to a quota. So no more of it is retained than the quota has left.
+/// A person's retained refunds. Later bills may have spent a refund that went to a quota, so that part is
+/// capped at the unused quota.
 fn retained_to_proto(state: &State, record: &PersonRecord) -> Vec<pb::RetainedMoney> {
     let mut unused = BTreeMap::new();
     let mut retained = Vec::new();
@@ -70,9 +71,9 @@ fn retained_to_proto(state: &State, record: &PersonRecord) -> Vec<pb::RetainedMo
     retained
 }
 
-/// The money that returns later to a donor.
+/// The money that is scheduled to return to a donor, by time of return.
 fn returning(state: &State, donor: PersonNo) -> Vec<pb::ReturningMoney> {
-    // There are only a few different times. Each step goes to the next one.
+    // `returns` is sorted by time and has few distinct times, so look up the donor at each of them.
     let mut found = Vec::new();
     let mut from = Stamp(0);
     while let Some(((returns, _), _)) = state.returns.range((from, donor)..).next() {

@@ -20,7 +20,8 @@ pub fn spendable_to_proto(state: &State, person: PersonNo, spendable: &Spendable
     }
 }
 
-/// The own account or a relation, with its part of a bill.
+/// A source of money, which is the person's own account or a relation, with the part of a bill that it would
+/// pay.
 pub fn source_to_proto(state: &State, Source { relation, amount, obstacle }: Source) -> pb::Source {
     pb::Source {
         relation: relation.map(|relation| relation_to_proto(state, relation)),
@@ -29,7 +30,7 @@ pub fn source_to_proto(state: &State, Source { relation, amount, obstacle }: Sou
     }
 }
 
-/// The reason why a relation or the own account pays nothing, or no more.
+/// The reason why a relation or the person's own account pays nothing, or not more.
 pub fn obstacle_to_proto(state: &State, relation: Option<RelationNo>, obstacle: Obstacle) -> pb::Obstacle {
     let (kind, reason) = match obstacle {
         Obstacle::Rule(reason) => (ObstacleKind::Rule, Some(reason)),

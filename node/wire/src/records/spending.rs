@@ -118,7 +118,7 @@ pub fn payment_state(record: &PaymentRecord) -> pb::PaymentState {
     }
 }
 
-/// The request that paid. Only payments with a reference remember it.
+/// The id of the request that made a payment. It is recorded only for payments with a reference.
 fn paying_request(state: &State, payment: PaymentNo) -> Option<RequestId> {
     let record = &state.payments[payment];
     let Payee::Institution(institution, _) = record.payee else { return None };

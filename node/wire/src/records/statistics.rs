@@ -43,7 +43,7 @@ fn line_to_proto(line: &ReportLine) -> pb::StatisticsLine {
 
 fn figure_to_proto(figure: &Figure) -> pb::Figure {
     pb::Figure {
-        // Real counts are far smaller. A number that does not fit becomes the largest possible one.
+        // Saturate on overflow. Real counts are far smaller.
         count: i64::try_from(figure.count).unwrap_or(if figure.count < 0 { i64::MIN } else { i64::MAX }),
         amount: format_fen(figure.fen),
         count_in_wan: figure.count_in_wan().to_string(),

@@ -43,7 +43,7 @@ pub fn format_difference(sum: Sum, less: Sum) -> String {
     if sum < less { format!("-{magnitude}") } else { magnitude }
 }
 
-/// Writes an amount in fen, which may be negative.
+/// Writes a signed number of fen as yuan.
 pub fn format_fen(fen: i128) -> String {
     amount::format_signed(fen)
 }

@@ -67,7 +67,8 @@ impl Examination<'_> {
         Ok(())
     }
 
-    /// A closed account declines applications, and books everything else. It needs no money, because a refund comes first.
+    /// Checks that a closed account declines applications, and books everything else. It needs no money,
+    /// because the test starts with a refund.
     async fn try_closed_account(&mut self, account: &TestAccount) -> Result<()> {
         let Some(person) = &account.closed_account else {
             self.findings

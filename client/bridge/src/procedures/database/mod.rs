@@ -135,7 +135,8 @@ impl Canceller {
 }
 
 impl Drop for Connection {
-    /// Cancels a statement whose caller has stopped waiting. That happens when the program ends, so a task would not run.
+    /// Cancels a statement whose future was dropped. That happens at exit, when a spawned task would not run,
+    /// so it uses a thread.
     fn drop(&mut self) {
         if !self.is_running {
             return;

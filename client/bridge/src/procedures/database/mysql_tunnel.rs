@@ -63,7 +63,7 @@ fn offers_tls(greeting: &[u8]) -> bool {
         .is_some_and(|byte| byte & TLS_BIT != 0)
 }
 
-/// The near end of a tunnel, which waits for the driver.
+/// The local end of a tunnel: a Unix socket that waits for the driver to connect.
 pub(super) struct Entrance {
     listener: UnixListener,
     /// The socket's name in Linux's abstract namespace, which needs no file.
@@ -87,8 +87,8 @@ impl Entrance {
         }
     }
 
-    /// Carries the driver's login to a server. Returns the task that carries the rest, until one side closes. There is none
-    /// if the server has refused the connection at once, which the driver reports.
+    /// Relays the driver's login to a server. Returns the task that relays all further traffic until one side
+    /// closes. There is no task if the server has refused the connection at once, which the driver reports.
     pub async fn connect(self, host: &str, port: u16, tls: Arc<ClientConfig>) -> Result<Option<AbortHandle>> {
         let io_error = |error: io::Error| connection_error(&error);
         let mut driver = self.accept().await.map_err(io_error)?;

@@ -41,12 +41,12 @@ impl Drop for PostgresqlDriver {
     }
 }
 
-/// Leaves out the details of an error, which quote rows.
+/// Converts an error of the driver. It drops the details, because they quote rows.
 fn failure(error: tokio_postgres::Error) -> Failure {
     let Some(answer) = error.as_db_error() else { return Failure::Unanswered(connection_error(&error)) };
     let error = database_error(format!("{} (SQLSTATE {})", answer.message(), answer.code().code()));
     Failure::Answered(match *answer.code() {
-        // It comes from a procedure.
+        // The error was raised inside a procedure.
         _ if answer.where_().is_some() => error,
         SqlState::UNDEFINED_TABLE => no_tables(),
         SqlState::SYNTAX_ERROR | SqlState::FEATURE_NOT_SUPPORTED => error.next(other_servers()),
@@ -54,7 +54,8 @@ fn failure(error: tokio_postgres::Error) -> Failure {
     })
 }
 
-/// The error of an attempt to connect. The library tells these causes apart only by its words.
+/// Converts the error of a connection attempt. The library distinguishes these causes only in its message
+/// text.
 fn connect_error(error: tokio_postgres::Error) -> BridgeError {
     let words = with_causes(&error);
     if words.ends_with("server does not support TLS") {
@@ -66,8 +67,9 @@ fn connect_error(error: tokio_postgres::Error) -> BridgeError {
     }
 }
 
-/// The server ends the transaction of a bridge that hangs, and from version 14 on Linux, the statement of one that has died.
-/// A freeze is on disk before it is funded.
+/// The statements that set a transaction's limits. They let the server end the transaction of a bridge that
+/// hangs and, from version 14 on Linux, the statement of a bridge that has died. They also force synchronous
+/// commits, so a freeze is on disk before it is funded.
 fn limits(timeout: Duration) -> String {
     let milliseconds = timeout.as_millis();
     format!(
@@ -177,7 +179,8 @@ impl PostgresqlDriver {
         let limits = &self.limits;
         let sql = match (was_open, self.in_transaction) {
             (false, true) => format!("{sql};\n{limits}"),
-            // The server runs several statements as one transaction. A single one may be of a kind that allows none.
+            // The server runs several statements as one transaction. A single statement gets no limits,
+            // because it may not be allowed in a transaction.
             (false, false) if sql.contains(';') => format!("{limits};\n{sql}"),
             _ => sql.to_owned(),
         };

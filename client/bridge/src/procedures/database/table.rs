@@ -1,4 +1,5 @@
-//! Reads and writes many rows of a table in few round trips. They travel in bound parameters, mostly as JSON in one.
+//! Reads and writes many rows of a table in few round trips. The rows are sent as bound parameters, usually
+//! as one JSON array.
 
 use super::{Connection, Parameter, Row, database_error};
 use crate::error::Result;
@@ -23,7 +24,7 @@ pub enum Column {
     Json,
 }
 
-/// A table whose first column is looked up by a word.
+/// A table whose rows are looked up by its first column, which is a `Word`.
 #[derive(Debug)]
 pub struct Table {
     pub name: &'static str,
@@ -174,7 +175,8 @@ impl Table {
         let table = self.name;
         let key = self.key_column();
         let names = self.names("kept.");
-        // Both look up one key after the other, whatever the statistics say about a table that grows.
+        // Both queries force one index lookup per key, because the planner's statistics may be stale for a
+        // growing table.
         let sql = match database.dialect() {
             Dialect::Postgresql => format!(
                 "SELECT {names} FROM {source}, LATERAL (SELECT * FROM {table} WHERE {key} = {value} OFFSET 0) AS kept"

@@ -47,7 +47,6 @@ pub struct CompareArgs {
     output: Output,
 }
 
-/// A kind of difference.
 #[derive(Clone, Copy)]
 enum DifferenceKind {
     NotInLedger,
@@ -96,13 +95,12 @@ struct SortRow {
     fen: i64,
 }
 
-/// Splits the sorted rows of a person into the sum of the ledger's, if it has any, and those of the book.
+/// Splits a person's sorted rows into the sum of the ledger rows, if any, and the book rows.
 fn split_sides(rows: &[SortRow]) -> (Option<i128>, &[SortRow]) {
     let (ledger, book) = rows.split_at(rows.partition_point(|row| row.line == LEDGER_LINE));
     (sum(ledger), book)
 }
 
-/// None without rows.
 fn sum(rows: &[SortRow]) -> Option<i128> {
     rows.iter().map(|row| i128::from(row.fen)).reduce(|sum, fen| sum + fen)
 }
@@ -130,7 +128,8 @@ pub async fn run(target: &AccountsArgs, args: &CompareArgs) -> Result<Exit, CliE
     let mut rows = book.rows()?;
     let is_externally_held = client.province(scope.province()).await?.value.accounts_outside;
     spent::require_column(&rows, &scope, is_externally_held)?;
-    // A book may have both balances and frozen money. Of an account that is kept outside, the ledger has only the latter.
+    // A book may list both balances and frozen money. For an externally held account, the ledger has only the
+    // frozen money.
     let column = if is_externally_held {
         rows.first_of(&["frozen", "amount", "balance"])
     } else {
@@ -245,7 +244,7 @@ impl Comparison {
         if let Some(fen) = ledger {
             self.ledger.add(RowSum { rows: 1, fen });
         }
-        // The ledger need not know those who have nothing in it, and the book need not list them.
+        // A person who is missing on one side counts as zero there.
         let first = book.first();
         if ledger.unwrap_or(0) == first.map_or(0, |row| row.fen.into()) {
             self.equal += u64::from(first.is_some());
@@ -268,7 +267,6 @@ impl Comparison {
         }
     }
 
-    /// Prints a row of the book that cannot be read.
     fn report_unreadable(&mut self, line: u64, cause: &str) {
         let kind = DifferenceKind::Unreadable;
         self.differences[kind as usize] += 1;
@@ -278,7 +276,6 @@ impl Comparison {
         }
     }
 
-    /// Prints a difference.
     fn report_difference(
         &mut self,
         kind: DifferenceKind,

@@ -29,7 +29,7 @@ pub(super) fn sign(folder: &Path, ca: &Path, days: u32) -> Result<(), CliError> 
         })?;
         issued.push((certificate, path, name));
     }
-    // By these, the playbooks see that others may have founded a cluster.
+    // This tells the playbooks that a cluster may already exist.
     let nodes = authority.certified_nodes().map_err(from_issue)?;
     program::files::write(
         &folder.join("nodes.txt"),
@@ -43,7 +43,7 @@ pub(super) fn sign(folder: &Path, ca: &Path, days: u32) -> Result<(), CliError> 
             show::line(tr!("  it only stands in for a first payment, so it lasts one day"));
         }
     }
-    // During a change of the authority, the folder's ca.crt has both.
+    // Keep a ca.crt that has both the old and the new authority.
     let own = read(&ca.join("ca.crt"))?;
     let trusted = folder.join("ca.crt");
     if !trusted.exists() || !read(&trusted)?.contains(own.trim()) {
@@ -59,7 +59,8 @@ pub(super) fn sign(folder: &Path, ca: &Path, days: u32) -> Result<(), CliError> 
     Ok(())
 }
 
-/// True for the app and for institutions. They are no part of a deployment, and can move other people's money.
+/// True for the app and institutions, which get one day only: they are not deployed, and can move others'
+/// money.
 fn stands_in(name: &Name) -> bool {
     matches!(name, Name::Platform | Name::Institution(_))
 }
@@ -86,7 +87,7 @@ fn check_line(folder: &Path, line: &str) -> Result<(PathBuf, Name), CliError> {
     Ok((path, name.parse().map_err(|_| malformed())?))
 }
 
-/// Reads a text, also after it has passed through Windows.
+/// Reads a text file, tolerating Windows encodings and line ends.
 fn read(path: &Path) -> Result<String, CliError> {
     let text = program::text::read_unicode(path).map_err(|error| io_error("read", path, &error))?;
     Ok(text.replace("\r\n", "\n"))

@@ -72,7 +72,7 @@ impl Operator {
         self.change("autopilot", async |mut leader| leader.set_autopilot(request.clone()).await).await
     }
 
-    /// Gives a new node the part that a lost one has in the settings of the autopilot, if it has any.
+    /// Transfers the lost node's entry in the autopilot's `may_vote` list, if it has one, to the new node.
     pub(super) async fn pass_on_eligibility(&self, lost: u64, new: u64) -> Result<(), CliError> {
         let Some(mut settings) = self.node.status().await?.autopilot else { return Ok(()) };
         settings.may_vote.retain(|eligible| eligible.node != new);

@@ -1,4 +1,5 @@
-//! `gongji cluster check`: proves that some nodes are members of a cluster, and prints the commands that are missing for that.
+//! `gongji cluster check`: verifies that the given nodes are members of a cluster, and prints the commands
+//! still needed to make them so.
 
 use super::member;
 use crate::cli_error::{CliError, Exit};
@@ -25,7 +26,7 @@ pub struct CheckArgs {
     members: Vec<Member>,
 }
 
-/// A node as it should be.
+/// A member and its intended role.
 struct Intended {
     member: Member,
     is_voter: Option<bool>,

@@ -52,7 +52,8 @@ pub(super) async fn run(
     Ok(())
 }
 
-/// Forms the cluster, unless it has these voters already. A restored one may still lack some. Returns it with those who vote.
+/// Forms the cluster, unless it has these voters already, or is a restored cluster with some of them. Returns
+/// the response and the ids of the current voters.
 async fn form(operator: &Operator, voters: &[Member]) -> Result<(v1::InitResponse, BTreeSet<u64>), CliError> {
     let wanted: BTreeSet<u64> = voters.iter().map(|member| member.node).collect();
     let request = v1::InitRequest { voters: voters.to_vec(), ..Default::default() };

@@ -14,7 +14,7 @@ pub struct ChainedExport<'a> {
     pub restore: Option<Restore>,
     from: u64,
     pub until: u64,
-    /// The last index that counts. It is before `until` if a restore has taken back the rest.
+    /// The last valid index. It is below `until` if a restore has rolled back the rest.
     pub valid_until: u64,
 }
 
@@ -39,8 +39,8 @@ impl ChainedExport<'_> {
 pub fn check(files: &[PathBuf]) -> Result<Vec<ChainedExport<'_>>, CliError> {
     let exports = files.iter().map(|file| ChainedExport::new(file, check_by_caller(file)?));
     let mut exports = exports.collect::<Result<Vec<_>, _>>()?;
-    // The names of the files are no order: exports of entries that a restore has rolled back would come after the
-    // first export of the restored cluster.
+    // Sort by restore, not by file name: exports of rolled-back entries would otherwise follow the first
+    // export of the restored cluster.
     exports.sort_by_key(|export| export.restore.map(|restore| restore.begins));
     let mut limit = u64::MAX;
     for index in (1..exports.len()).rev() {
@@ -59,7 +59,7 @@ pub fn check(files: &[PathBuf]) -> Result<Vec<ChainedExport<'_>>, CliError> {
     let mut last_index = 0;
     for export in exports.iter().filter(|export| export.from <= export.valid_until) {
         let begins = last_index + 1;
-        // A restore skips indexes, so a gap between its two ends lacks no entries.
+        // A restore skips log indexes, so a gap within the skipped range loses no entries.
         let jumps = |restore: Restore| {
             restore.to <= last_index && (begins..=restore.begins + 1).contains(&export.from)
         };

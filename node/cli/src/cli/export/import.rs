@@ -1,7 +1,7 @@
 //! `gongji ledger import`: creates a new cluster with the ledger of an export.
 //!
-//! Every transaction is decided again, at its old place in the log and at its old time. So all ids stay the
-//! same. Each answer must be the one in the export.
+//! Every transaction is replayed at its original log position and time, so all ids stay the same. Each
+//! outcome must match the export.
 
 use super::chain::{self, ChainedExport};
 use super::line::{ExportLine, LineError, malformed, read};
@@ -56,7 +56,6 @@ pub fn run(files: &[PathBuf], first: &FirstNode) -> Result<Exit, CliError> {
     Ok(Exit::Done)
 }
 
-/// A running import.
 struct Import<'a> {
     state: &'a State,
     /// The log index of the entry whose lines are being read.
@@ -67,7 +66,7 @@ struct Import<'a> {
     senders: Senders,
     /// Their lines, without the transactions.
     lines: Vec<ExportLine>,
-    /// The last transaction that was done.
+    /// The last successful transaction.
     last_done: Option<Transaction>,
 }
 
@@ -91,7 +90,7 @@ impl Import<'_> {
         LogId { term: 0, node: 0, index: self.index }
     }
 
-    /// Takes a line, unless it comes after the index `last`.
+    /// Adds a line, unless its index is after `last`.
     fn add_line(&mut self, mut line: ExportLine, last: u64) -> Result<(), LineError> {
         let index: u64 = line.index.parse().map_err(|_| malformed("index"))?;
         if index > last {
@@ -109,8 +108,8 @@ impl Import<'_> {
             field: format!("transaction.{}", error.field),
             problem: error.problem,
         })?;
-        // An export leaves out repeated requests, but they had places in the entry. Repetitions of the last done transaction
-        // fill these places, and change nothing either.
+        // An export omits duplicate requests, but they occupied places in the entry. Fill those places with
+        // duplicates of the last successful transaction, which have no effect either.
         while self.transactions.len() < line.place as usize {
             self.transactions.push(self.last_done.clone().ok_or_else(|| malformed("place"))?);
             self.senders.push(1, None);
@@ -131,7 +130,7 @@ impl Import<'_> {
         }
         let mut content = SignedTransactions::from(std::mem::take(&mut self.transactions));
         let senders = std::mem::take(&mut self.senders);
-        // Entries from before there were senders keep their encoding.
+        // Entries written before senders were recorded must keep their old encoding.
         if senders.runs().any(|(_, sender)| sender.is_some()) {
             content.senders = senders;
         }
@@ -153,7 +152,6 @@ impl Import<'_> {
     }
 }
 
-/// Reads the field `sender` of a line.
 fn sender(field: &Value) -> Result<Option<Sender>, Malformed> {
     if field.is_null() {
         return Ok(None);
@@ -169,7 +167,7 @@ fn outcome(answer: &Answer) -> Value {
     json!({ "outcome": outcome, "events": result.events.iter().map(json::without_defaults).collect::<Vec<_>>() })
 }
 
-/// True if everything in `then` is also in `now`. Events may have got more fields since.
+/// True if everything in `expected` is also in `actual`. Events may have gained fields since the export.
 fn contains_all(actual: &Value, expected: &Value) -> bool {
     match (actual, expected) {
         // Exports of early versions name a skipped relation without the reason.

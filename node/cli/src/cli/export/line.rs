@@ -23,7 +23,7 @@ pub struct ExportLine {
     pub index: String,
     pub place: u32,
     pub stamp: String,
-    /// In the form that `gongji query success --caller` accepts.
+    /// In the form that `gongji query receipt --caller` accepts.
     pub caller: String,
     /// Absent in an export by party, if the reader may know only the events.
     #[serde(skip_serializing_if = "Value::is_null")]
@@ -41,7 +41,7 @@ pub struct ExportLine {
     /// The signatures of the senders. The first line of a log entry has them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub seals: Vec<Value>,
-    /// The last line of a file has nothing else.
+    /// Set only in the last line of a file, which has no other field.
     #[serde(skip_serializing)]
     pub check: Option<CheckLine>,
 }
@@ -101,7 +101,7 @@ pub fn lines<'a>(
 fn line(decision: &Decision, by: Selection) -> Option<ExportLine> {
     let transaction = match &decision.transaction {
         Some(transaction) => json::without_defaults(transaction),
-        // A party may see only the events of the nodes' own transactions.
+        // An export by party has only the events of node transactions.
         None if by == Selection::Party && decision.caller == Caller::Node => Value::Null,
         None => return None,
     };
@@ -178,7 +178,8 @@ pub fn malformed(field: &str) -> Malformed {
     Malformed { field: field.into(), problem: tr!("is missing or malformed") }
 }
 
-/// Returns the check line of an export that has whole transactions, as they were sent.
+/// Verifies an export, and returns its check line. Refuses an export by party, which lacks the complete
+/// transactions.
 pub fn check_by_caller(path: &Path) -> Result<CheckLine, CliError> {
     let check = read(path, |_| Ok::<_, Malformed>(()))?;
     if check.by == Selection::Party {
@@ -189,8 +190,8 @@ pub fn check_by_caller(path: &Path) -> Result<CheckLine, CliError> {
     Ok(check)
 }
 
-/// Passes on every decided transaction of a file, in order. Returns the check line, after it has
-/// compared its count and its hash with the lines.
+/// Calls `visit` for each transaction of a file, in order. Returns the check line, after verifying its line
+/// count and hash.
 pub fn read<E: Into<LineError>>(
     path: &Path,
     mut visit: impl FnMut(ExportLine) -> Result<(), E>,

@@ -18,13 +18,11 @@ use std::time::SystemTime;
 /// The most transactions without a valid signature that are listed.
 const MAX_LISTED_PROBLEMS: usize = 20;
 
-/// A message that was signed by its sender.
 struct SignedMessage {
     signer: Holder,
     hashes: HashSet<TreeHash>,
 }
 
-/// The results so far.
 #[derive(Default)]
 struct Report {
     transactions: u64,
@@ -35,15 +33,15 @@ struct Report {
     unsigned: u64,
 }
 
-/// Checks lines with the authorities of a ledger.
+/// Verifies the sender signatures in an export.
 struct Verifier {
     authorities: Authorities,
     ledger: String,
     /// The log index of the last line.
     index: String,
-    /// The signed messages from which its log entry has come.
+    /// The signed messages from which that log entry was built.
     messages: Vec<SignedMessage>,
-    /// True if this entry begins the ledger. The nodes themselves have sent it.
+    /// True for the genesis entry, which the nodes have sent themselves.
     is_genesis: bool,
     report: Report,
 }
@@ -62,7 +60,6 @@ impl Verifier {
         Ok(Verifier { authorities, ledger, index, messages, is_genesis: false, report })
     }
 
-    /// Checks a decided transaction.
     fn check(&mut self, line: ExportLine) -> Result<(), Malformed> {
         if self.index != line.index {
             self.is_genesis = line.transaction.get("genesis").is_some() && line.outcome == "OUTCOME_DONE";

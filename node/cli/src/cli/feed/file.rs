@@ -1,5 +1,5 @@
-//! A file to which the feed is appended. `FILE.cursor` says how much of it is synced, and at which log index that
-//! part ends. A run cuts off the rest, and writes it again.
+//! A file to which the feed is appended. `FILE.cursor` records how much of it is synced, and at which log
+//! index that part ends. The next run truncates the rest, and writes it again.
 
 use crate::cli_error::{CliError, Exit};
 use crate::remote::events::restored_error;
@@ -14,13 +14,13 @@ use std::time::{Duration, Instant};
 
 /// The shortest time between two syncs.
 const SYNC_INTERVAL: Duration = Duration::from_secs(1);
-/// The number of last bytes by which a file is recognized.
+/// The number of trailing bytes that are hashed to detect a changed file.
 const TAIL_BYTES: u64 = 4 << 10;
 
-/// The facts on which the lines depend.
+/// The settings that determine a feed file's content.
 #[derive(Debug, PartialEq, Eq, Deserialize, Serialize)]
 pub struct FeedSource {
-    /// A restored cluster may have other entries at the same indexes.
+    /// The cluster id, because a restored cluster may have different entries at the same indexes.
     pub cluster: String,
     /// The names in the certificate.
     pub reader: Vec<String>,
@@ -34,9 +34,9 @@ struct Cursor {
     from: u64,
     /// The file has all events before this index.
     next: u64,
-    /// The length of these.
+    /// The length of the file up to `next`.
     bytes: u64,
-    /// The hash of their last bytes.
+    /// The hash of the last bytes before that offset.
     tail: String,
 }
 
@@ -93,7 +93,6 @@ pub struct FeedFile {
     path: PathBuf,
     file: File,
     cursor: Cursor,
-    /// The time of the last sync.
     synced_at: Instant,
     /// The `next` of the cursor at that sync.
     synced_next: u64,
@@ -131,7 +130,7 @@ impl FeedFile {
         let mut feed =
             FeedFile { path: path.to_owned(), file, cursor, synced_at: Instant::now(), synced_next: next };
         if is_new {
-            // The cursor comes first, because a file with bytes and without a cursor is refused.
+            // Write the cursor first, because a non-empty file without a cursor is refused.
             feed.sync()?;
         }
         feed.append(headings, next)?;
@@ -143,7 +142,7 @@ impl FeedFile {
         self.cursor.next
     }
 
-    /// Appends the events before an index.
+    /// Appends the events up to the index `next`.
     pub fn append(&mut self, lines: &str, next: u64) -> Result<(), CliError> {
         self.file
             .write_all_at(lines.as_bytes(), self.cursor.bytes)

@@ -58,7 +58,7 @@ pub struct DailyArgs {
 pub async fn run(args: &DailyArgs) -> Result<Exit, CliError> {
     let folder = Folder::open(&args.folder)?;
     folder.prune(Duration::from_hours(24 * u64::from(args.keep)))?;
-    // The files are taken even during an outage, because the next ones may have the same names.
+    // Move the files to `pending` even during an outage, or the next exports might overwrite them.
     let mut problems = folder.take_exports(args.max_wait)?;
     let scope = args.scope.scope(&args.nodes)?;
     let reporter = Reporter::connect(&args.nodes, &scope).await?;
@@ -68,7 +68,7 @@ pub async fn run(args: &DailyArgs) -> Result<Exit, CliError> {
         Err(error) => Err(error),
     };
 
-    // Each run reports all failures again, because the success of another file has cleared them in the ledger.
+    // Report all failures again on each run, because loading another file clears them in the ledger.
     problems.extend(folder.failures()?);
     problems.iter().for_each(|Problem { text, .. }| eprintln!("{text}"));
     let mut failed: BTreeSet<ExportTable> = problems.iter().map(|problem| problem.table).collect();
@@ -95,7 +95,8 @@ fn passes_by_itself(error: &CliError) -> bool {
     [Exit::Unreachable, Exit::Unknown, Exit::Interrupted].map(Exit::code).contains(&error.exit)
 }
 
-/// Loads what is pending, after what a restore has lost. After an error that is not a file's, the rest stays for the next run.
+/// Loads the pending exports, starting with those that a restore has lost. An error that is not the file's
+/// fault leaves the rest for the next run.
 async fn load_pending(folder: &Folder, loader: &Loader, reporter: &Reporter) -> Result<Exit, CliError> {
     let restore = reporter.restore().await?.value;
     if let Some(restore) = &restore {
@@ -131,7 +132,7 @@ async fn load_each(
     for export in exports {
         let before = reporter.restore().await?.index;
         let verdict = loader.load(export, folder.share_lock()?).await?;
-        // If the ledger is lost right now, the export may be, too.
+        // If the ledger is unreachable, a restore may lose this export.
         let after = reporter.restore().await.map_or(u64::MAX, |read| read.index);
         export.note_indexes(before, after, verdict == Verdict::Failed)?;
         let name = export.name.display();

@@ -10,15 +10,15 @@ use spreadsheet::sheet::ColumnType;
 use spreadsheet::yuan;
 use std::path::Path;
 
-/// The lines that people see only if they have rows.
+/// Report lines that the table omits when their count is zero.
 const RARE_LINES: [&str; 3] = ["zero", "skipped", "remarks"];
 
-/// What the reports of all loads have.
+/// The row counts that every kind of load reports.
 pub struct Counts<'a> {
     pub table: &'a Table,
     /// Each line has its key in JSON, and its label.
     pub lines: Vec<(&'static str, String, RowSum)>,
-    /// The number of rejected rows that are in the ledger in part.
+    /// The number of rejected rows that were partly applied to the ledger.
     pub partly: u64,
     pub rejects: Option<&'a Path>,
     pub not_counted: Option<&'a str>,

@@ -37,7 +37,7 @@ pub async fn run(args: &LoadArgs, options: &UpdateArgs, ids_out: Option<PathBuf>
         return Ok(show_load(args, &table, &report));
     };
 
-    // Every province holds the ledger, which deletes nobody.
+    // Enrol sparingly: the ledger is shared, and never deletes a person.
     let enrols = agency.needs_all_persons() && !options.known_only;
     let update = Update {
         table: &table,

@@ -10,7 +10,8 @@ pub fn month(text: &str) -> Result<String, String> {
     spreadsheet::text::parse_month(text).ok_or_else(|| tr!("write {}", tr!("month such as 2026-10")))
 }
 
-/// The lines with what is left for the payee and for the fund, and below them their disputes and waiting recalls.
+/// Formats the clearing lines with the amounts still due to the payee and to the fund, followed by their
+/// disputes and pending recalls.
 pub fn table(lines: &[Value]) -> String {
     if lines.is_empty() {
         return tr!("none");

@@ -32,10 +32,9 @@ pub struct OverviewArgs {
     rows: u32,
 }
 
-// The columns of lists.
 const RELATION: [&str; 9] =
     ["relation", "donor", "beneficiary", "kinship", "state", "limit", "used", "held", "unused"];
-/// Quota that was taken back, the end of a proposal, and what waits to become quota.
+/// Columns that are shown only if they have a value.
 const RELATION_RARE: [&str; 4] = ["returned", "lapses_at", "applications", "offers"];
 const ENDED: [&str; 9] = [
     "relation",
@@ -91,7 +90,7 @@ pub(super) fn resolve_person(what: &mut What) -> Result<Option<PersonKey>, CliEr
     })
 }
 
-/// A row for the part of this donor in each payment, which may have other donors.
+/// One row for each part of a payment that `donor` paid. A payment may have other donors too.
 pub(super) fn parts_of(donor: &str, payments: &[Value]) -> Vec<Value> {
     let is_own = |leg: &&Value| leg["donor"].as_str().is_some_and(|id| id.eq_ignore_ascii_case(donor));
     let parts = payments.iter().flat_map(|whole| {
@@ -230,7 +229,8 @@ fn merge(record: Value, more: Value) -> Value {
     Value::Object(merged)
 }
 
-/// The sources of a bill. The zeros of a refused bill, and that of an account which is kept outside, are no balances.
+/// The sources that would pay a bill. Hides the misleading zeros of a refused bill or an externally held
+/// account.
 fn source_rows(owner: &Value, spendable: &Value) -> Vec<Value> {
     if !spendable["refusal"].is_null() {
         return Vec::new();

@@ -1,5 +1,5 @@
-//! A payment in words for people. The ledger may have seen only a part of the bill: behind a gateway, the province's
-//! platform pays from the own account first.
+//! Formats a payment for people. The ledger may have seen only part of the bill: behind a gateway, the
+//! province's platform first pays from the patient's own account.
 
 use super::rows;
 use crate::show;
@@ -10,7 +10,7 @@ fn fen(amount: &Value) -> Option<i128> {
     yuan::parse(amount.as_str()?)
 }
 
-/// The part of the fee that neither the insurance fund has paid, nor the ledger has seen.
+/// The part of the fee that was paid neither by the insurance fund nor through the ledger.
 fn paid_externally(payment: &Value) -> Option<i128> {
     if payment["partial"] == true {
         return None;
@@ -51,7 +51,8 @@ pub(super) fn row(payment: &Value) -> Value {
     without_hidden_sums(flat)
 }
 
-/// Leaves out the zeros that stand for the rest of a bill in a donor's part of it. A whole record is not marked.
+/// In a donor's partial view of a payment, removes the redacted fields, which would show as zeros. In a full
+/// record, removes the `partial` flag.
 pub(super) fn without_hidden_sums(mut record: Value) -> Value {
     let hidden: &[&str] = if record["partial"] == true {
         &["own", "cash", "cash_refunded", "own_first", "reinstated"]
@@ -67,7 +68,7 @@ pub(super) fn without_hidden_sums(mut record: Value) -> Value {
     record
 }
 
-/// What the sums of a payment do not tell: money outside the ledger, and recoveries.
+/// Remarks on what the sums do not show: money paid externally, and recoveries.
 fn remarks(payment: &Value) -> String {
     let outside = paid_externally(payment)
         .map(|amount| tr!("another {amount} yuan were paid outside the ledger", yuan::text(amount)));
@@ -97,7 +98,8 @@ fn reasons_for_cash(payment: &Value) -> String {
     reasons.collect::<Vec<_>>().join(&tr!("; "))
 }
 
-/// The ledger knows that an account was empty only if it has taken the last of its money.
+/// Explains why the own account has not paid more. It is known to be empty only if the ledger has drawn from
+/// it.
 fn why_no_own_money(payment: &Value) -> String {
     if has_own_part(payment) {
         tr!("the own account is used up")

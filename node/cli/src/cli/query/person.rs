@@ -1,5 +1,5 @@
-//! A person's money in words for people. Of an account that its province keeps, the ledger knows only the money that
-//! is frozen for relatives, so no text here names a balance for it (rule `outside-spending`).
+//! Formats a person's money for people. For an externally held account, the ledger knows only the money
+//! frozen for relatives, so no balance is shown (rule `outside-spending`).
 
 use super::rows;
 use crate::show;
@@ -8,7 +8,7 @@ use serde_json::{Map, Value};
 
 const ZERO: &str = "0.00";
 const DAY_MS: u64 = 86_400_000;
-/// The days for last bills under a policy without `last_bill_days`.
+/// The days after a death for which bills are still paid, if the policy has no `last_bill_days`.
 const DEFAULT_LAST_BILL_DAYS: u64 = 30;
 
 /// True if the person's province keeps the account in its own book.
@@ -34,7 +34,7 @@ pub(super) fn balances(balances: &Value, person: &Value) -> String {
     if is_externally_held(person) { show::record(&without_balance(balances)) } else { show::record(balances) }
 }
 
-/// The sums of an account that is kept outside, without those that would be taken for its balance or its turnover.
+/// The sums of an externally held account, without those that could be mistaken for its balance or turnover.
 fn without_balance(sums: &Value) -> Value {
     let mut shown = Map::new();
     shown.insert("balance".into(), tr!("kept by the province; the ledger does not know it").into());
@@ -61,7 +61,7 @@ pub(super) fn headline(person: &Value, spendable: &Value, policy: &Value) -> Str
     lines.into_iter().chain([outside]).flatten().collect::<Vec<_>>().join("\n")
 }
 
-/// None if the only source is an account that is kept outside.
+/// None if the only source is an externally held account.
 fn spendable_now(person: &Value, spendable: &Value) -> Option<String> {
     let [amount, area, refusal] =
         ["amount", "area", "refusal"].map(|field| show::format_value(field, &spendable[field]));

@@ -37,7 +37,8 @@ impl Parts {
         Parts { amount, own, aid, cash }
     }
 
-    /// The parts in a file of a hospital. In the national interface, the account's part contains the mutual aid.
+    /// Converts the amounts in a hospital's file. In the national interface, the account's part includes the
+    /// mutual aid.
     fn from_hospital([amount, account, aid, cash]: [i128; 4]) -> Parts {
         let contains_aid = amount == account + cash;
         Parts { amount, own: if contains_aid { account - aid } else { account }, aid, cash }
@@ -72,7 +73,7 @@ impl RowTotals {
     }
 }
 
-/// The best of the columns that may name a row.
+/// The preferred column for identifying a row.
 const SETTLEMENT_COLUMN: &str = "setl_id";
 
 /// Identifies a row of the day.
@@ -82,7 +83,7 @@ pub struct DayRow {
     pub id: String,
     /// The id of the settlement that the row belongs to.
     pub payment: String,
-    /// The institution that was paid, where the rows of several are compared.
+    /// The institution that was paid. Set only when an area is reconciled.
     pub institution: Option<Institution>,
     /// The institution's own ids of the payment: its reference and the bill.
     pub own_ids: [String; 2],
@@ -182,8 +183,8 @@ struct TheirRow {
 /// The settlement that a row refunds.
 const ORIGINAL_COLUMN: &str = "init_setl_id";
 
-/// The form in which an id is compared, if that is another: the ledger may have a number by its hash, and a sandbox may stand
-/// in for the platform.
+/// Normalizes an id: a sandbox's becomes its log position, and one like an identity number is hashed as in
+/// the ledger. None if unchanged.
 fn common_form(id: &str) -> Option<String> {
     let hash = || proto::reference::resembles_identity_number(id).then(|| gateway::bill_in_ledger(id));
     gateway::sandbox_position(id).or_else(hash)
@@ -216,12 +217,12 @@ impl TheirRow {
             let expected = tr!("an id such as 1311-0: keep the column as text");
             return Err(reader.invalid_cell_error(id_column, &expected));
         }
-        // A revision has no number of its own, so a refund is found by its settlement.
+        // A bill revision has no id of its own, so a refund is matched by its settlement's id.
         let original = (parts[0] < 0).then(|| reader.text(ORIGINAL_COLUMN));
         let id = original.filter(|original| !original.is_empty() && id_column != "msgid").unwrap_or(id);
         let whole = Parts::from_hospital(parts);
         let aid = till_rows::aid_of_ledger(reader)?;
-        // The ledger has seen only the share that the platform's own aid has left.
+        // Subtract the platform's own family aid, which the ledger never saw.
         let parts = Parts { amount: whole.amount - (whole.aid - aid), aid, ..whole };
         let parts = parts.to_array().map(|fen| fen as i64); // checked above
         Ok(TheirRow {
@@ -248,7 +249,8 @@ impl TheirRows {
         }
         let mut rows = Vec::new();
         table.for_each(|row| TheirRow::read(row, aid_only).map(|row| rows.push(row)))?;
-        // Platforms flag the cancelled settlement, too. So in a file with signs, only a further row of a bill is a refund.
+        // Platforms also flag the cancelled settlement. So if refunds are signed, a flagged positive row is a
+        // refund only beside an unflagged one.
         let has_signs = rows.iter().any(|row| row.is_flagged && row.parts[0] < 0);
         rows.sort_unstable_by(|left, right| left.id.cmp(&right.id));
         for bill in rows.chunk_by_mut(|left, right| left.id == right.id) {
@@ -322,9 +324,11 @@ impl Comparison {
         ids.filter(|id| !id.is_empty()).find_map(|id| self.find_by_id(id, row, parts))
     }
 
-    /// The index of an unmatched row with this id and the same sign. A row with the same amounts is preferred.
+    /// The index of an unmatched row with this id and the same sign. A row with the same amounts is
+    /// preferred.
     ///
-    /// A bill's number is unique only in its institution. But a successor may have refunded it under its own code.
+    /// A bill number is unique only within its institution, so a settlement must match the institution. A
+    /// refund need not, because a successor may have made it under its own code.
     fn find_by_id(&self, id: &str, row: &DayRow, parts: Parts) -> Option<usize> {
         let is_foreign = |index: usize| {
             self.rows[index].institution.zip(row.institution).is_some_and(|(theirs, ours)| theirs != ours)

@@ -133,7 +133,6 @@ fn premiums_table(rows: &[v1::ReconcileRow]) -> Option<String> {
     Some(show::render(&table))
 }
 
-/// Formats payments and refunds, row by row.
 fn rows_table(rows: &[v1::ReconcileRow]) -> String {
     let headings = ["setl_id", "settlement", "refd"];
     let last_headings = ["medfee_sumamt", "fund_pay_sumamt", "reference", "bill"];

@@ -1,4 +1,4 @@
-//! The reasons for which nothing of a file is entered.
+//! Checks that refuse a whole till file before anything is entered.
 
 use crate::cli_error::{CliError, Exit};
 use crate::show::format_stamp;
@@ -15,9 +15,10 @@ pub(super) fn never_restored() -> CliError {
         .next(tr!("give --addr the address of a node of the restored cluster"))
 }
 
-/// Refuses a file whose flags seem to be inverted, because a void row cannot be taken back. Few rows are ever reversed.
+/// Refuses a file whose `vali_flag`s seem inverted: void rows are rare, and voiding cannot be undone.
 ///
-/// `awaited` has the hospitals that are catching up, each with its listed bills. To void those is a step of the manual.
+/// `awaited` maps each hospital that is catching up to its listed lost bills. Voiding those is expected, as a
+/// step in the manual.
 pub(super) fn check_flags(awaited: &BTreeMap<&str, Vec<String>>, rows: &[TillRow]) -> Result<(), CliError> {
     let is_unexpected = |row: &TillRow| {
         let bill = ids::bill(row.cancels.as_ref().unwrap_or(&row.setl_id));
@@ -30,12 +31,12 @@ pub(super) fn check_flags(awaited: &BTreeMap<&str, Vec<String>>, rows: &[TillRow
         .next(tr!("give valid rows the flag 1. If the till has reversed them all, enter them one at a time")))
 }
 
-/// Tills may cancel lost bills until a restore, and between a province's report and its withdrawal. At other times, the
-/// gateways hold these cancellations.
+/// Refuses a file older than the restore or a withdrawn catch-up report. Until then, tills could cancel lost
+/// bills; afterwards, gateways hold such cancellations.
 pub(super) fn check_age(restore: &Restore, exported_at: Stamp) -> Result<(), CliError> {
     let [restored_at, withdrawn_at] = [restore.restored_at, restore.withdrawn_at]
         .map(|time| time.map(|time| Stamp(time.seconds.unsigned_abs() * 1_000)));
-    // The machine that has restored the ledger may have had a clock that was ahead.
+    // Ignore a restore time in the future, which comes from a wrong clock.
     let held_from = restored_at.filter(|time| *time <= node::host::clock::now()).max(withdrawn_at);
     let Some(held_from) = held_from.filter(|held_from| exported_at < *held_from) else { return Ok(()) };
     let message = tr!(
@@ -59,7 +60,8 @@ pub(super) fn reported_too_early(province: &str) -> CliError {
     ))
 }
 
-/// The bills that the ledger has kept may show a fault of the whole file, which its lost bills would hide.
+/// Refuses the file if the bills that survived in the ledger reveal a systematic error, which could not be
+/// detected in the lost bills.
 pub(super) fn check_kept_bills(comparison: &Report, no_family_aid: bool) -> Result<(), CliError> {
     let would_enter = comparison.differences.iter().any(|bill| bill.doubt.is_none());
     for bill in &comparison.differences {
@@ -93,7 +95,8 @@ pub(super) fn check_kept_bills(comparison: &Report, no_family_aid: bool) -> Resu
     Ok(())
 }
 
-/// With another key, the ledger knows no patient, and each lost bill would be claimed from its patient.
+/// Checks the pseudonymisation key. With a wrong key, every patient would be unknown, and would be charged
+/// for the lost bills.
 pub(super) async fn check_key(client: &Client, key: &PersonKey) -> Result<KeyStatus, CliError> {
     match client.key_status(&key.fingerprint()).await? {
         status @ (KeyStatus::Recorded | KeyStatus::NotRequired) => Ok(status),

@@ -1,4 +1,4 @@
-//! Turns the table of the tills into the rows that are entered again.
+//! Parses a till export into the rows to re-enter.
 
 use crate::cli::till_rows::{self, FAMILY_AID};
 use crate::cli_error::CliError;
@@ -18,7 +18,8 @@ use std::time::UNIX_EPOCH;
 #[derive(Debug)]
 pub(super) struct TillFile {
     pub rows: Vec<TillRow>,
-    /// The hospitals whose file it is, each with the oldest time of its export. One without aid has a row of 0.
+    /// The hospitals in the file, each with its earliest export time. A hospital without aid is listed
+    /// through a row of zeros.
     pub institutions: BTreeMap<String, Stamp>,
 }
 
@@ -98,7 +99,8 @@ impl TillFile {
     }
 }
 
-/// Within a second, the order is that of the file, but no cancellation comes before its settlement.
+/// Sorts the rows by time. Ties keep the file's order, except that a cancellation never precedes its
+/// settlement.
 fn sort_by_time(rows: &mut [TillRow]) {
     rows.sort_by_cached_key(|row| (row.day.clone(), row.time.clone()));
     let mut cancellations = HashMap::new();

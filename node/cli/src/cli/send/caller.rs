@@ -51,8 +51,9 @@ impl Roles {
         }
     }
 
-    /// The caller of a transaction with these fields: the user's own one that may send it, or else the one in its
-    /// fields that may. Otherwise, a user with one role acts on somebody's behalf, as an agency does at its counter.
+    /// Infers the caller of a transaction. It prefers a permitted caller of the user's certificates, then a
+    /// permitted one named in the fields. Failing both, a user with a single role is the caller, acting on
+    /// somebody's behalf as an agency does at its counter.
     ///
     /// # Errors
     /// Several callers fit, or none.
@@ -86,7 +87,7 @@ impl Roles {
         Err(error.next(flags.join(" | ")))
     }
 
-    /// The callers that the fields name. Agencies and gateways speak for institutions, and the node checks for which.
+    /// The callers that the fields name. Institutions always count: the node checks who may act for them.
     fn named_in(&self, fields: &Value) -> Vec<Caller> {
         let fields = fields.as_object().into_iter().flatten();
         let callers = fields.filter_map(|(name, value)| match name.as_str() {
@@ -100,7 +101,7 @@ impl Roles {
     }
 }
 
-/// The caller that the holder of a name is.
+/// The caller that a certificate name stands for, if any.
 fn own_caller(name: &Name) -> Option<Caller> {
     match name {
         Name::Institution(code) => Some(Caller::institution(code)),
@@ -113,8 +114,8 @@ fn own_caller(name: &Name) -> Option<Caller> {
     }
 }
 
-/// True if the rules let a caller send a transaction, as far as the transaction itself shows. An empty ledger checks just
-/// that, before it answers that it has not begun.
+/// True if the rules let a caller send a transaction, judging by the transaction alone. A dry run on an empty
+/// state checks exactly that, before it refuses with `NotBegun`.
 fn is_permitted(caller: &Caller, transaction: &Transaction) -> bool {
     let Ok(caller) = node::wire::caller_from_proto(Some(&caller.into())) else { return false };
     let transaction = Transaction { caller, ..transaction.clone() };

@@ -1,4 +1,5 @@
-//! A command for each verb, with a flag for each field. It converts between flags and the JSON of a message.
+//! A command for each transaction type, with a flag for each field. Converts between the flags and the
+//! message's JSON.
 
 use super::kept::kept_fields;
 use super::transaction_types::{Choice, Field, Form, TRANSACTION_TYPES, TransactionType};
@@ -13,26 +14,26 @@ use program::i18n::{chinese, chinese_value, is_chinese};
 use serde_json::{Value, json};
 use spreadsheet::yuan;
 
-/// A time that the cluster must be asked for.
+/// Stands for the cluster's current time.
 const NOW: &str = "now";
 /// The flag that empties fields of a setting.
 const CLEAR: &str = "clear";
 
-/// The verbs that have a command. A fingerprint is never typed: `gongji scheme key` computes it from the key.
+/// The transaction types with a command. `gongji scheme key` replaces `set_person_keys`.
 pub fn offered_transaction_types() -> impl Iterator<Item = &'static TransactionType> {
     TRANSACTION_TYPES.iter().filter(|transaction_type| transaction_type.name != "set_person_keys")
 }
 
-/// The fields that `--clear` takes. Yes and no are named by their values.
+/// The fields that `--clear` accepts. A boolean is set to `false` instead.
 fn clearable_fields(transaction_type: &TransactionType) -> impl Iterator<Item = &Field> {
     kept_fields(transaction_type).filter(|field| !matches!(field.form, Form::Bool))
 }
 
-/// A verb with the values of its fields.
+/// A transaction type with the values of its fields.
 #[derive(Clone, Debug)]
 pub struct Call {
     pub transaction_type: &'static TransactionType,
-    /// The message of the verb, as proto3 JSON. A field that is cleared is null.
+    /// The message as proto3 JSON. A cleared field is null.
     pub fields: Value,
 }
 
@@ -96,7 +97,7 @@ impl Call {
         json!({ self.transaction_type.name.as_str(): self.message() })
     }
 
-    /// The message of the verb, without the fields that are cleared.
+    /// The message without its cleared fields.
     pub fn message(&self) -> Value {
         without_nulls(&self.fields)
     }
@@ -106,7 +107,7 @@ impl Call {
         field.path.iter().try_fold(&self.fields, |message, name| message.get(name)).is_some()
     }
 
-    /// Gives a value to a field that the verb has, unless it has one.
+    /// Sets a field, if the transaction type has it and it has no value yet.
     pub fn set_default(&mut self, name: &str, value: &str) {
         if self.transaction_type.fields.iter().any(|field| field.path == [name])
             && self.fields[name].is_null()
@@ -115,7 +116,7 @@ impl Call {
         }
     }
 
-    /// The times that are given as "now".
+    /// The time fields whose value is "now".
     pub fn fields_for_now(&self) -> Vec<&'static Field> {
         self.transaction_type
             .fields
@@ -132,7 +133,7 @@ impl Call {
         field.path.iter().fold(&self.fields, |message, name| &message[name])
     }
 
-    /// The verb and the flags that make this call.
+    /// The command-line arguments for this call: the command and its flags.
     pub fn to_arguments(&self) -> Vec<String> {
         let mut words = vec![self.transaction_type.command.clone()];
         for field in &self.transaction_type.fields {
@@ -140,7 +141,7 @@ impl Call {
             match self.value_of(field) {
                 Value::Null if self.names(field) => words.extend([format!("--{CLEAR}"), field.flag.clone()]),
                 Value::Null => {}
-                // The flags of its fields imply the message.
+                // A nested message is implied by its fields' flags.
                 Value::Object(inner) if !inner.is_empty() => {}
                 Value::Object(_) | Value::Bool(true) => words.push(flag),
                 value => match format_value(field, value) {
@@ -152,7 +153,7 @@ impl Call {
         words
     }
 
-    /// The error for the problem of a field such as `settle.amount`, which names its flag.
+    /// The usage error for an invalid field such as `settle.amount`. It names the field's flag.
     pub fn bad_field(&self, path: &str, problem: &str) -> CliError {
         let within_transaction_type = path
             .split_once('.')
@@ -198,7 +199,7 @@ pub fn format_value(field: &Field, value: &Value) -> String {
     }
 }
 
-/// The command of a verb, in the language of the user.
+/// Builds the command of a transaction type, in the user's language.
 fn command(transaction_type: &'static TransactionType) -> Command {
     let mut command = Command::new(transaction_type.command.as_str())
         .about(transaction_type.summary.trim_end_matches('.'))
@@ -222,7 +223,7 @@ fn command(transaction_type: &'static TransactionType) -> Command {
         return command;
     }
 
-    // The API has no Chinese comments, but a Chinese name for each verb, field and value.
+    // The API has no Chinese comments, but a Chinese name for each transaction type, field and value.
     let name = chinese(&transaction_type.name).unwrap_or(&transaction_type.summary);
     program::help::localize(command).about(name).before_help(name).mut_args(|argument| {
         let field = transaction_type.fields.iter().find(|field| argument.get_id() == field.flag.as_str());

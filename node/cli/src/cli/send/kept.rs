@@ -1,10 +1,10 @@
-//! The fields that a command leaves as they are, unless it names them.
+//! The fields that keep their current values if a command omits their flags.
 
 use super::transaction_types::{Field, Form, TransactionType};
 use desk::versions::Setting;
 use serde_json::Value;
 
-/// The fields that name a setting and its date, and those of a record that a command always gives.
+/// The fields that identify a setting and its date, or that a record's command must give.
 const NAMING: [&str; 11] = [
     "province",
     "area",
@@ -18,10 +18,11 @@ const NAMING: [&str; 11] = [
     "person",
     "insurance",
 ];
-/// The verbs that replace a part of a record, which has no dated versions.
+/// The transaction types that replace part of an undated record.
 const RECORD_TRANSACTION_TYPES: [&str; 3] = ["enrol_person", "register_institution", "set_direct_limits"];
 
-/// The fields of a verb that keep their values unless they are named. One of a oneof must be named in any case.
+/// The fields that keep their current values if omitted. Members of a oneof are excluded, because one must
+/// always be given.
 pub fn kept_fields(transaction_type: &TransactionType) -> impl Iterator<Item = &Field> {
     let replaces = RECORD_TRANSACTION_TYPES.contains(&transaction_type.name.as_str())
         || Setting::of(&transaction_type.name, &Value::Null).is_some();

@@ -9,7 +9,7 @@ use client::{Client, Error};
 use desk::versions::{Setting, start, time_in};
 use serde_json::{Value, json};
 
-/// The flags that are all that their verbs say. None of them may be left to its default.
+/// Transaction types that only set a boolean, with its flag, which must be given.
 const DECISIONS: [(&str, &str); 2] = [("set_retired", "retired"), ("set_coverage", "covered")];
 
 /// Returns the call with all fields of its setting, and lists the changes on the standard error.
@@ -43,7 +43,7 @@ pub async fn complete(client: &Client, mut call: Call) -> Result<Call, CliError>
     if call.transaction_type.name == "set_account_keeping" && start(&before).is_none() {
         require(&call, "outside")?;
     }
-    // An opening that is over says nothing about the end of the next one.
+    // A new opening does not inherit the end date of a past one.
     if has_ended(&before, &call.fields) {
         before["until"] = Value::Null;
     }
@@ -68,7 +68,7 @@ fn require(call: &Call, flag: &str) -> Result<(), CliError> {
         .next(format!("--{flag} true | --{flag} false")))
 }
 
-/// The fields that would change nothing, for a verb that replaces a part of a record. None for another verb.
+/// Reads the record's current values that the call replaces. None if there are none.
 async fn read_record(client: &Client, call: &Call) -> Result<Option<Value>, Error> {
     let text = |name: &str| call.fields[name].as_str().unwrap_or_default();
     Ok(match call.transaction_type.name.as_str() {
@@ -89,7 +89,7 @@ async fn read_record(client: &Client, call: &Call) -> Result<Option<Value>, Erro
     })
 }
 
-/// True if a version is an opening that ends before another one begins.
+/// True if `version` has an end date (`until`) that is not after the start of `other`.
 fn has_ended(version: &Value, other: &Value) -> bool {
     time_in(version, "until").is_some_and(|until| Some(until) <= start(other))
 }
@@ -125,7 +125,8 @@ fn changes(transaction_type: &'static TransactionType, before: &Value, after: &V
     all.filter(|change| change.old != change.new).collect()
 }
 
-/// Fails if the next version has merely carried along a value that the command changes.
+/// Fails if the next scheduled version still has the old value of a changed field, and so would undo the
+/// change.
 fn check_not_undone(changes: &[Change], next: &Value) -> Result<(), CliError> {
     let is_undone =
         |change: &&Change| change.field.oneof.is_none() && value_in(next, change.field) == change.old;
@@ -145,7 +146,7 @@ fn check_not_undone(changes: &[Change], next: &Value) -> Result<(), CliError> {
     )))
 }
 
-/// Writes to the standard error, because scripts read the result.
+/// Lists the changes on stderr, because scripts read the result from stdout.
 fn show(changes: &[Change]) {
     for Change { field, old, new } in changes {
         eprintln!("--{}: {} → {}", field.flag, describe(field, old), describe(field, new));

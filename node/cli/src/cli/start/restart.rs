@@ -18,7 +18,7 @@ const DAMAGE_VARIABLE: &str = "_GONGJI_DAMAGE";
 /// Passes the addresses for nodes, clients and browsers to the next process, with spaces between them.
 const ADDRESSES_VARIABLE: &str = "_GONGJI_ADDRESSES";
 
-/// The knowledge of a process about the one that it has replaced.
+/// What this process knows about the process that it has replaced.
 pub(super) struct Restart {
     /// The damage that has caused the restart. None after an ordinary start.
     previous_damage: Option<String>,

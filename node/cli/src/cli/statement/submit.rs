@@ -25,10 +25,8 @@ use std::path::PathBuf;
 use std::time::SystemTime;
 use totals::Sums;
 
-/// The number of clearing lines in one response.
 const PAGE_ROWS: u32 = 1_000;
 
-/// The number of lines that are checked at once.
 const MAX_CONCURRENT_DRY_RUNS: usize = 16;
 
 #[derive(Debug, clap::Args)]
@@ -58,9 +56,9 @@ A file can be approved again whenever it was interrupted: nothing is done twice.
 enum MarkState {
     /// It can be sent.
     Pending,
-    /// The ledger has it already.
+    /// The ledger had already applied the mark.
     DoneBefore,
-    /// It was done now.
+    /// This run has applied the mark.
     Done,
     /// It cannot be done, for this reason.
     Refused(String),
@@ -112,10 +110,11 @@ pub async fn run(args: SubmitMarks) -> Result<Exit, CliError> {
     Ok(Exit::Done)
 }
 
-/// Sends the pending lines, and notes their new states.
+/// Sends the pending lines, and updates their states.
 ///
-/// A request id follows from its line, so the ledger repeats the answer to an equal payment even if that was recalled
-/// since. Only the clearing line tells the two cases apart. If it still lacks the payment, this is sent under its next id.
+/// A request id is derived from its line, so the ledger answers an identical payment as a repeat, even if the
+/// first one was recalled since. Only the clearing line shows the difference: if it still lacks the payment,
+/// the payment is sent again with the next id.
 async fn send(
     args: &SubmitMarks,
     client: &Client,
@@ -194,7 +193,6 @@ async fn check(client: &Client, marked: &MarkedLines) -> Result<(Vec<MarkState>,
     Ok((stream::iter(states).buffered(MAX_CONCURRENT_DRY_RUNS).try_collect().await?, sums))
 }
 
-/// Compares a marked line with the ledger's.
 fn compare(line: &MarkedLine, found: Option<&v1::ClearingLine>, province: &str) -> MarkState {
     let Some(found) = found else { return MarkState::Refused(tr!("the ledger has no such line")) };
     let fen = |amount: &str| yuan::parse(amount).unwrap_or_default();
@@ -250,8 +248,8 @@ fn transaction(marked: &MarkedLines, line: &MarkedLine, caller: &Caller) -> Tran
     Transaction { caller: Some(caller.into()), call: Some(call), ..Transaction::default() }
 }
 
-/// A text that tells a payment from an earlier one of the same amount, which a workbook of the same name may have had.
-/// `recalls` is the number of equal payments that were taken back.
+/// Extra input for the request id, which distinguishes a payment from an earlier one of the same amount in a
+/// workbook of the same name. `recalls` is the number of identical payments that were recalled.
 fn discriminator(line: &MarkedLine, recalls: u32) -> String {
     match recalls {
         _ if !line.mark.is_payment() => String::new(),
@@ -337,7 +335,7 @@ fn marks_table(marked: &MarkedLines, states: &[MarkState], sums: &[Sums]) -> Str
         show::render(&table),
         totals::table(marked, sums)
     );
-    // The ledger keeps no reference of the bank, so it cannot tell two equal parts from one.
+    // The ledger stores no bank reference, so two equal part payments look like one.
     let mut lines = marked.lines.iter().zip(states);
     if lines.any(|(line, state)| line.mark == Mark::PayPart && *state == MarkState::DoneBefore) {
         text += &tr!(

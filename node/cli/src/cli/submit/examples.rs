@@ -1,4 +1,4 @@
-//! `gongji submit --example`: an example line for each verb.
+//! `gongji submit --example`: an example line for each transaction type.
 
 use super::lines::needs_request_id;
 use crate::cli_error::{CliError, nearest};
@@ -7,15 +7,14 @@ use node::wire::json::POOL;
 use serde_json::{Map, Value, json};
 use std::borrow::Cow;
 
-/// An example of each verb, one a line.
 const EXAMPLES: &str = include_str!("examples.jsonl");
 
-/// The verb of an example, which comes after its caller.
+/// The transaction type of an example line: the key after the caller.
 fn transaction_type(line: &str) -> &str {
     line.split("},\"").nth(1).and_then(|rest| rest.split('"').next()).unwrap_or_default()
 }
 
-/// The example of a verb, or all of them.
+/// The example of one transaction type, or all examples for "all".
 pub fn example(wanted: &str) -> Result<Cow<'static, str>, CliError> {
     if wanted == "all" {
         return Ok(EXAMPLES.trim_end().into());
@@ -43,7 +42,7 @@ pub fn with_request_id(line: &str) -> String {
     }
 }
 
-/// The example of a verb that has no line. Its fields have the values that they have in other examples.
+/// Builds an example for a transaction type that `EXAMPLES` lacks, with field values from the other examples.
 fn generated_example(wanted: &str) -> Option<String> {
     let call = POOL.get_message_by_name("gongji.v1.Transaction")?.get_field_by_name(wanted)?;
     call.containing_oneof().filter(|oneof| oneof.name() == "call")?;

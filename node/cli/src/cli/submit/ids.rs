@@ -82,7 +82,8 @@ impl RequestIds {
         let mut ids = RequestIds::open(file, &info.ledger, index, ClusterClock::of(info))?;
         ids.check_lines(file).await?;
         if let [_, .., newest] = &ids.seeds[..] {
-            // Only the journal has the outcomes of the older seeds' ids. The node that was asked may lag behind them.
+            // Only the journal has the outcomes of the older seeds' ids. `index` may come from a lagging
+            // node.
             ids.read_journal(client, index.max(newest.index)).await?;
         }
         Ok(ids)
@@ -116,11 +117,12 @@ impl RequestIds {
         Ok(ids)
     }
 
-    /// Takes in a line of `FILE.ids`: a seed, or keys of lines that were done. Lines of other ledgers are skipped.
+    /// Parses a line of `FILE.ids`: a seed, or keys of lines that were done. Lines for other ledgers are
+    /// skipped.
     fn add_stored_line(&mut self, number: usize, line: &str) -> Result<(), CliError> {
         let line: Value = serde_json::from_str(line).unwrap_or_default();
         let is_known_version = line["version"] == VERSION;
-        // Version 0.3.0 has stored no ledger if the node that it asked had none yet.
+        // Version 0.3.0 stored an empty ledger id if the node that it asked had no ledger yet.
         let is_own = line["ledger"] == self.ledger || line["ledger"] == "";
         if is_known_version && let Some(seed) = Seed::read(&line) {
             if is_own {
@@ -186,7 +188,6 @@ impl RequestIds {
         }
     }
 
-    /// Creates and stores a new seed.
     fn add_seed(&mut self, index: u64) -> Result<(), CliError> {
         let seed = self.clock.request_id().uuid();
         let seed = Seed { ledger: self.ledger.clone(), seed, index };
@@ -206,7 +207,7 @@ impl RequestIds {
 
     /// The state of a line, as far as earlier runs are known.
     pub fn find(&self, key: &LineKey) -> LineState {
-        // Every seed may have decided the line, but only ids of the last seed are still accepted.
+        // An id of any seed may have an outcome, but the ledger accepts only the last seed's ids.
         let mut unused_id = None;
         for seed in &self.seeds {
             for refusals in 0.. {

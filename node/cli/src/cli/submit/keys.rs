@@ -11,7 +11,6 @@ use uuid::Uuid;
 pub(super) const VERSION: u8 = 1;
 /// The length of a key as `FILE.ids` stores it, in hexadecimal digits.
 const SHORT_KEY_DIGITS: usize = 16;
-/// The length of the time at the beginning of a UUIDv7.
 const UUID_TIME_BYTES: usize = 6;
 
 /// Identifies a transaction within a file.
@@ -40,7 +39,8 @@ impl LineKeys {
         self.next_for(transaction, "")
     }
 
-    /// The same for a line whose `cause` sets it apart from equal transactions, in this file and in earlier ones.
+    /// Like `next`, but `discriminator` distinguishes the line from identical transactions in this file and
+    /// in earlier ones.
     pub fn next_for(&mut self, transaction: &Transaction, discriminator: &str) -> LineKey {
         let mut content = Transaction { request_id: String::new(), ..transaction.clone() }.encode_to_vec();
         content.extend(discriminator.as_bytes());
@@ -77,7 +77,7 @@ impl Seed {
         Some(Seed { ledger, seed, index })
     }
 
-    /// The request id of a line, after so many of its ids from this seed were refused.
+    /// A line's request id, after `refusals` of its ids from this seed were refused.
     pub(super) fn id(&self, key: &LineKey, refusals: u32) -> RequestId {
         let mut hash = blake3::Hasher::new();
         hash.update(self.seed.as_bytes()).update(key.hash.as_bytes()).update(&refusals.to_be_bytes());

@@ -55,7 +55,7 @@ impl LineRequest {
 pub enum MissingIds {
     /// The id of each line is derived from its key, so that the file can be sent again.
     Derive,
-    /// Each line gets a new id, because nothing is done with it, or because no ids can be stored beside the input.
+    /// Each line gets a new id: for a dry run, or if no ids can be stored beside the input.
     Fresh,
 }
 
@@ -113,8 +113,8 @@ fn parse_line(text: &str, missing_ids: MissingIds, keys: &mut LineKeys) -> Resul
     Ok(LineRequest { transaction, key: None })
 }
 
-/// True for a transaction with an amount that the ledger would book again: it has neither a revision nor the reference of a
-/// booking. The reference of a payment need not be unique, and its bill can be paid again after a refund.
+/// True if the ledger would book the amount twice under a new id, for lack of a revision or a booking
+/// reference. A payment's reference need not be unique, and its bill can be paid again after a refund.
 pub fn needs_request_id(transaction: &Transaction) -> bool {
     let is_numbered = matches!(
         transaction.call,

@@ -8,15 +8,15 @@ use program::i18n::relayed::FIELD;
 use program::i18n::{hint, reason};
 use serde_json::{Map, Value, json};
 
-/// The most refused lines that are explained to people. The results have all of them.
+/// The most refusals that are explained on stderr. The results list all.
 const MAX_EXPLAINED_REFUSALS: usize = 100;
-/// A node begins with these words when the certificate may not send a transaction.
+/// The start of a node's error text when the certificate may not send the transaction.
 const NOT_YOURS: &str = "is not yours";
 
 /// The numbers of lines by their outcomes.
 #[derive(Debug, Default)]
 pub struct OutcomeCounts {
-    /// True if the outcomes are forecasts, so that nothing is done.
+    /// True for a dry run, which changes nothing.
     is_dry_run: bool,
     done: usize,
     reversed: usize,
@@ -32,7 +32,7 @@ pub struct OutcomeCounts {
     pub repeated: usize,
 }
 
-/// A refusal of which only this is known.
+/// Builds a refusal without details.
 pub fn refusal(request_id: RequestId, reason: Reason, index: u64, place: u32) -> Refused {
     Refused {
         request_id,
@@ -93,7 +93,6 @@ impl OutcomeCounts {
         result_object(number, Some(request), outcome_fields(&result))
     }
 
-    /// Says why a line is refused.
     fn explain(&self, number: usize, refusal: Reason) -> String {
         let reason = reason(refusal);
         let hint = hint(refusal);
@@ -178,7 +177,7 @@ pub fn result_to_json(request: RequestId, result: &Result<Outcome, Error>) -> Ma
     object
 }
 
-/// Marks a result as that of a forecast, which has no position in the log.
+/// Marks a result as that of a dry run, which has no position in the log.
 pub fn mark_as_dry_run(result: &mut Map<String, Value>) {
     result.insert("forecast".into(), json!(true));
     for field in ["index", "place", "repeated"] {
@@ -192,7 +191,8 @@ fn outcome_fields(result: &Result<Outcome, Error>) -> Value {
             "outcome": "OUTCOME_REVERSED", "index": success.index.to_string(), "place": success.place,
             "repeated": success.repeated, "reversed_by": by,
         }),
-        // As in gRPC, an application for quota is done, and has its event. Only HTTP calls that OUTCOME_PENDING.
+        // As in gRPC, an application for quota is reported as done, with its event. Only the HTTP API reports
+        // OUTCOME_PENDING.
         Ok(Outcome::Done(success)) => {
             let events: Vec<Value> = success.events.iter().map(json::without_defaults).collect();
             json!({
@@ -240,7 +240,6 @@ fn why_not_sent(error: &Error) -> Reason {
     }
 }
 
-/// The result of a line: its number, its request id, and the fields of its outcome.
 fn result_object(number: usize, request: Option<RequestId>, fields: Value) -> Map<String, Value> {
     let request = request.map(|request| request.to_string()).unwrap_or_default();
     let mut object = Map::from_iter([("line".into(), json!(number)), ("request_id".into(), json!(request))]);

@@ -121,7 +121,6 @@ pub fn missing_bill(evidence: &Evidence) -> Option<String> {
     ))
 }
 
-/// Names the aid and the share of each standing bill.
 fn describe(bills: &[(i128, i128)]) -> String {
     let describe = |(aid, share): &(i128, i128)| {
         tr!("a share of {share} with {aid} of aid", yuan::text(*share), yuan::text(*aid))

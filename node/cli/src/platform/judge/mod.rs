@@ -1,6 +1,7 @@
-//! Decides whether a case was played, and whether it is right.
+//! Decides whether a case was run, and whether the platform passed it.
 //!
-//! One mistake often fails several cases, and in several ways. So [`TESTS`] has each cause before its consequences.
+//! One mistake often fails several cases, and in several ways. So [`TESTS`] lists each cause before its
+//! consequences.
 
 mod bills;
 mod night;
@@ -17,10 +18,10 @@ use super::test_ledger::Place;
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// Returns a mistake, and what to change.
+/// Looks for one mistake, and describes its fix.
 type Test = fn(&Evidence) -> Option<String>;
 
-/// These hold for a patient whose bill the platform has never committed, too.
+/// The number of leading `TESTS` that also run if the platform has committed no bill for the patient.
 const TESTS_OF_ANSWERS: usize = 1;
 const TESTS: &[Test] = &[
     requests::final_error,
@@ -77,7 +78,7 @@ pub enum Verdict {
         rank: usize,
         mistake: String,
     },
-    /// What is missing.
+    /// Says which step was not run.
     NotPlayed(String),
 }
 
@@ -142,7 +143,8 @@ impl<'a> Evidence<'a> {
         self.notes.of(self.case)
     }
 
-    /// The night's comparison must not hide the mistakes of other cases, so its revisions count only for its own.
+    /// The case's revisions. Those of the nightly reconciliation could hide mistakes, so they count only in
+    /// its own cases.
     fn revisions(&self) -> impl DoubleEndedIterator<Item = &'a Entry> + use<'a> {
         let is_for_night = self.case.is_for_night();
         self.notes.revisions(self.case).filter(move |sent| is_for_night || !sent.is_nightly)
@@ -152,12 +154,12 @@ impl<'a> Evidence<'a> {
         self.revisions().rfind(|sent| sent.bill() == bill)
     }
 
-    /// The aid of a bill, by the last answer that has reached the platform.
+    /// A bill's aid in the last answer that the platform has received.
     fn told(&self, bill: &str) -> i128 {
         self.revisions().rev().filter(|sent| sent.bill() == bill).find_map(Entry::told).unwrap_or_default()
     }
 
-    /// The aid that relatives pay, or have paid until the night mended it.
+    /// A bill's aid in the ledger, ignoring repairs by a reconciliation not under test.
     fn paid(&self, bill: &str) -> i128 {
         let is_mended = self.notes.revisions(self.case).any(|sent| sent.is_nightly && sent.bill() == bill);
         if is_mended && !self.case.is_for_night() {
@@ -167,7 +169,7 @@ impl<'a> Evidence<'a> {
         }
     }
 
-    /// True for the refusal that a case is about. Any other is the consequence of a mistake.
+    /// True for a refusal that the case provokes on purpose. Any other refusal results from a mistake.
     fn is_planned_refusal(&self, sent: &Entry) -> bool {
         sent.is_refused() && (sent.fate != Fate::Answered || self.case == Case::Refusal)
     }

@@ -1,11 +1,11 @@
-//! Mistakes in the night's comparison.
+//! Mistakes in a platform's nightly reconciliation.
 
 use super::Evidence;
 use crate::platform::call::Method;
 use crate::platform::notes::Entry;
 use spreadsheet::yuan;
 
-/// The settlement of a case for the night, and the queries of a day that have followed it.
+/// For a case that tests the reconciliation: its first revision, and the `Day` queries answered after it.
 fn comparisons<'a>(evidence: &Evidence<'a>) -> Option<(&'a Entry, Vec<&'a Entry>)> {
     let settled = evidence.revisions().next().filter(|_| evidence.case.is_for_night())?;
     Some((settled, evidence.notes.answered_since(Method::Day, settled.at).collect()))

@@ -7,14 +7,15 @@ use crate::platform::notes::{Entry, Fate, NODES, OWN_NODE};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// The longest waits that docs/platform.md allows: for a node's word on donors, for any other answer, and for a whole message.
+/// The time limits of docs/platform.md: for one donor check, for any other try, and for all calls of a
+/// hospital message.
 const CHECK_BUDGET: Duration = Duration::from_millis(500);
 const TRY_BUDGET: Duration = Duration::from_millis(1_500);
 const MESSAGE_BUDGET: Duration = Duration::from_secs(3);
 /// What a busy machine may add to one wait, and to each of several.
 const TOLERANCE: Duration = Duration::from_millis(900);
 const TOLERANCE_OF_ALL: Duration = Duration::from_millis(400);
-/// More tries than a platform with pauses makes in an election.
+/// The most tries in an election by a platform that pauses.
 const MAX_TRIES: usize = 20;
 /// The time for which gRPC may leave out a node that has refused a connection.
 const GRPC_BACKOFF: Duration = Duration::from_secs(5);
@@ -24,7 +25,7 @@ pub fn forgotten_node(evidence: &Evidence) -> Option<String> {
     let mut pairs = pairs.filter(|[last, next]| {
         next.case() == Some(evidence.case) && last.is_answered() && last.ended <= Some(next.at)
     });
-    // The same call again is a retry, whose answer came too late.
+    // The same method again is a retry after a late answer.
     let [last, next] =
         pairs.find(|[last, next]| last.node != next.node && last.call.method != next.call.method)?;
     Some(tr!(
@@ -40,7 +41,7 @@ pub fn wrong_patience(evidence: &Evidence) -> Option<String> {
     let checks = || silent().filter(|entry| entry.is(Method::CheckDonors)).map(Entry::waited);
     let tries = || silent().filter(|entry| !entry.is(Method::CheckDonors)).map(Entry::waited);
     let tolerance = if checks().count() > 1 { TOLERANCE_OF_ALL } else { TOLERANCE };
-    // The first tries have their time, while the last one gets what the message has left.
+    // The first tries get the full limit, and the last one only the message's remaining time.
     let waits = [
         (checks().take(2).min(), checks().max(), CHECK_BUDGET, tolerance),
         (tries().next(), tries().max(), TRY_BUDGET, TOLERANCE),
@@ -55,7 +56,7 @@ pub fn wrong_patience(evidence: &Evidence) -> Option<String> {
             ));
         }
     }
-    // A longer pause lies between two messages, such as a dry run and its settlement.
+    // Calls with a longer pause between them belong to two messages, such as a dry run and its settlement.
     let goes_round = |(last, next): (&Entry, &Entry)| next.at < last.at + last.waited() + TOLERANCE_OF_ALL;
     if evidence.case == Case::SilentNode
         && silent().zip(silent().skip(1)).nth(NODES - 1).is_some_and(goes_round)
@@ -72,7 +73,7 @@ pub fn wrong_patience(evidence: &Evidence) -> Option<String> {
     ))
 }
 
-/// The longest time from the beginning of a message to the end of its calls without an answer.
+/// The longest time from the start of a hospital message to the end of one of its unanswered calls.
 fn longest_message(evidence: &Evidence) -> Option<Duration> {
     let calls: Vec<&Entry> = evidence.calls().collect();
     let lengths = calls
@@ -97,7 +98,7 @@ fn nodes_in<'a>(calls: impl Iterator<Item = &'a Entry>) -> usize {
 }
 
 pub fn gave_up(evidence: &Evidence) -> Option<String> {
-    // The timer's revision of a bill without aid is no part of the settlement.
+    // Leave out revisions to 0, which the timer sends for a bill without aid.
     let settlement = || evidence.calls().filter(|entry| !entry.is(Method::Submit) || entry.call.fen() > 0);
     let last = settlement().next_back().filter(|last| !last.is_answered())?;
     let nodes = nodes_in(settlement().filter(|entry| entry.is(last.call.method)));
@@ -142,13 +143,13 @@ pub fn no_pause(evidence: &Evidence) -> Option<String> {
     })
 }
 
-/// It belongs to the last case that leaves the platform at another node.
+/// Checked in `silent-own-node`, the last case that leaves the platform at another node.
 pub fn timer_stays_away(evidence: &Evidence) -> Option<String> {
     let since = evidence.calls().next_back().filter(|_| evidence.case == Case::SilentOwnNode)?.at;
     let refused = evidence.notes.of(Case::RefusingNode).next_back();
     let since =
         since.max(refused.filter(|last| last.call.is_grpc).map_or(since, |last| last.at + GRPC_BACKOFF));
-    // A try that follows a silent node is no beginning.
+    // Skip retries after a silent node.
     let [_, query] = evidence.notes.calls.array_windows().find(|[last, next]| {
         next.is(Method::Restore)
             && next.at > since

@@ -1,4 +1,4 @@
-//! Mistakes in the calls of a message, and in what they say.
+//! Mistakes in the order and content of a platform's calls.
 
 use super::Evidence;
 use crate::platform::call::Method;
@@ -12,7 +12,7 @@ use spreadsheet::yuan;
 const DRY_RUN: &str = "dry-run";
 const INPATIENT: &str = "21";
 
-/// The calls for the patient, and those without a patient that the case is about.
+/// The calls for the case's patient, and the relevant calls that name no known patient.
 fn all_calls<'a>(evidence: &Evidence<'a>) -> impl Iterator<Item = &'a Entry> + use<'a> {
     let case = evidence.case;
     let is_unheard = evidence.calls().next().is_none() && !evidence.bills.is_empty();
@@ -26,12 +26,12 @@ fn all_calls<'a>(evidence: &Evidence<'a>) -> impl Iterator<Item = &'a Entry> + u
     })
 }
 
-/// The forecasts and the revisions.
+/// The case's dry runs and submitted revisions.
 fn transactions<'a>(evidence: &Evidence<'a>) -> impl Iterator<Item = &'a Entry> + use<'a> {
     evidence.calls().filter(|entry| entry.is(Method::Forecast) || entry.is(Method::Submit))
 }
 
-/// True for a revision of a bill that has had an earlier one.
+/// True if a revision differs from the first revision of its bill.
 fn is_change(evidence: &Evidence, sent: &Entry) -> bool {
     let first = evidence.notes.revisions(evidence.case).find(|first| first.bill() == sent.bill());
     first.is_some_and(|first| first.call.revision != sent.call.revision)
@@ -59,7 +59,7 @@ pub fn final_error(evidence: &Evidence) -> Option<String> {
     })
 }
 
-/// None if the platform has stated the other key while it was told to use that.
+/// Explains a refused fingerprint. None if the case asked for the other key.
 fn wrong_fingerprint(evidence: &Evidence, entry: &Entry) -> Option<String> {
     let stated = entry.call.fingerprint.as_deref().unwrap_or_default();
     let Some(source) = evidence.keys.source_of(stated) else {
@@ -248,7 +248,7 @@ pub fn cached_denial(evidence: &Evidence) -> Option<String> {
         .then(|| tr!("The second bill was settled without a donor check. {}", Case::NewDonor.advice()))
 }
 
-/// Only a reversal may raise a bill that relatives have paid in part.
+/// Only a reversal may raise a partly paid bill to its whole share.
 pub fn share_sent_again(evidence: &Evidence) -> Option<String> {
     let share = (!evidence.case.plan().steps.contains(&Step::Reverse)).then(|| evidence.case.share())?;
     let paid = evidence.revisions().find(|sent| sent.told().is_some_and(|aid| (1..share).contains(&aid)))?;
@@ -262,7 +262,7 @@ pub fn share_sent_again(evidence: &Evidence) -> Option<String> {
     ))
 }
 
-/// The donor checks for unknown ids tell a wrong id from a call that was left out.
+/// Donor checks for unknown ids distinguish a wrong id from an omitted call.
 pub fn not_asked(evidence: &Evidence) -> Option<String> {
     if evidence.calls().next().is_some() {
         return None;

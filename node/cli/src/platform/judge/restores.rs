@@ -1,5 +1,5 @@
-//! Mistakes after a restore. A platform shows only whether it sends a lost bill again, so the cause follows from the
-//! restores at which it does, and those at which it does not.
+//! Mistakes after a restore. The check sees only whether a platform resends a lost bill, so it infers the
+//! cause from which restore cases pass and which fail.
 
 use super::Evidence;
 use crate::platform::call::Method;
@@ -80,7 +80,7 @@ pub fn kept_bill_sent(evidence: &Evidence) -> Option<String> {
     })
 }
 
-/// The rows of patients who do not come back.
+/// Checks the lost bills of patients with no later bill.
 pub fn unmarked_row(evidence: &Evidence) -> Option<String> {
     let case = Some(evidence.case).filter(|case| matches!(case, Case::LostBill | Case::LostRefund))?;
     let lost = evidence.notes.lost_revision(case)?;

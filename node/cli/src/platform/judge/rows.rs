@@ -1,14 +1,15 @@
-//! Mistakes in a platform's rows, as its revisions show them.
+//! Mistakes in a platform's table of bills, inferred from its revisions.
 
 use super::Evidence;
 use crate::platform::call::Method;
 use crate::platform::cases::Case;
 use crate::platform::notes::Entry;
 
-/// The runs of the timer after which a row is surely old enough.
+/// The number of timer runs after which an unsent row must have been sent.
 const TIMER_RUNS: usize = 2;
 
-/// A right platform repeats an answered revision once for each restore, and for a message that leaves the aid as it is.
+/// A correct platform repeats an answered revision only once per restore, and for a message that leaves the
+/// aid unchanged.
 pub fn endless_revisions(evidence: &Evidence) -> Option<String> {
     let first = evidence.revisions().next()?;
     let of_bill: Vec<&Entry> = evidence.revisions().filter(|sent| sent.bill() == first.bill()).collect();
@@ -74,7 +75,8 @@ pub fn early_timer(evidence: &Evidence) -> Option<String> {
     ))
 }
 
-/// Only the timer touches this bill after its settlement. A platform that sends it again would also do so in `kept-bill`.
+/// Only the timer touches the `small-quota` bill after its settlement. A platform that resends it would also
+/// fail `kept-bill`.
 pub fn needless_revision(evidence: &Evidence) -> Option<String> {
     let paid = evidence
         .revisions()
@@ -90,10 +92,10 @@ pub fn needless_revision(evidence: &Evidence) -> Option<String> {
     ))
 }
 
-/// An unsent bill that the timer has left alone, and whether the ledger has its aid.
+/// An unsent bill that the timer has skipped, and whether the ledger already has its aid.
 fn left_alone<'a>(evidence: &Evidence<'a>) -> Option<(&'a str, bool)> {
     evidence.bills.iter().filter(|bill| bill.is_unsent).find_map(|bill| {
-        // The night and a restore mark the row anew.
+        // Reconciliation and restores mark the row unsent again.
         let last = evidence.notes.revisions(evidence.case).rfind(|sent| sent.bill() == bill.number)?;
         let since = evidence.notes.restores.last().map_or(last.at, |(_, at)| last.at.max(*at));
         let is_in_ledger = last.told() == Some(bill.aid) && evidence.paid(&bill.number) == bill.aid;

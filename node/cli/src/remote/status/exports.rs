@@ -7,7 +7,6 @@ use proto::v1::{ExportStatus, ExportTable};
 use statement::data::LocalTime;
 use std::collections::BTreeSet;
 
-/// The most offices that the line of a table names for their failures.
 const MAX_NAMED_FAILURES: usize = 10;
 
 /// A row for each office if all belong to one province, and otherwise a line for each table.

@@ -21,7 +21,7 @@ pub enum ReleaseCause {
     Death = 5,
     /// A party changed from one kind of insurance to the other.
     InsuranceChange = 6,
-    /// It was direct aid, and the province has begun to keep its accounts outside.
+    /// It was direct aid, and the province's accounts have become externally held.
     Changeover = 7,
 }
 
@@ -101,7 +101,7 @@ pub struct ProvinceSpent {
 }
 
 impl ProvinceSpent {
-    /// The fen that the book has spent. They are negative if it has got more back.
+    /// The fen that the book has spent. Negative if more was debited than funded.
     pub fn fen(&self) -> i128 {
         self.funded.get() as i128 - self.debited.get() as i128 // sums of amounts stay far below 2^127
     }

@@ -1,15 +1,16 @@
-//! The aid of one payment, as far as the reader may see it.
+//! The risk report's rows for one payment, as far as the viewer may see them.
 
 use crate::service::authorization::Viewer;
 use crate::service::redaction::{BillParties, Disclosure};
 use ::ledger::state::{Payee, PaymentNo, RelationNo, State, Use};
 use proto::v1 as pb;
 
-/// Premiums and stays in hospital have no rows: they are large, and hard to turn into cash.
+/// One row for each donor's unrefunded share of a payment. Premiums and hospital stays have none: they are
+/// large, and hard to turn into cash.
 pub fn parts(state: &State, viewer: &Viewer, payment: PaymentNo) -> Vec<pb::AidPart> {
     let record = &state.payments[payment];
     let Payee::Institution(institution, med_type) = record.payee else { return Vec::new() };
-    // A pharmacy must not hide behind the kind of treatment that it names.
+    // A pharmacy must not escape the report by declaring an inpatient treatment type.
     let is_pharmacy = record.usage == Use::Pharmacy || institution.bytes().starts_with(b"P");
     if !is_pharmacy && matches!(med_type.class(), 21..=29 | 52) || !viewer.may_see(state, payment) {
         return Vec::new();
@@ -17,7 +18,7 @@ pub fn parts(state: &State, viewer: &Viewer, payment: PaymentNo) -> Vec<pb::AidP
     let disclosure = BillParties::of_payment(state, payment).disclosure(state, viewer);
     let is_shown = |relation| match &disclosure {
         Disclosure::Whole => true,
-        // A row would tell the donor's office that the patient was not admitted.
+        // A hospital's row would tell the donor's office that this was an outpatient.
         Disclosure::Parts(parts) => is_pharmacy && parts.has(state, relation),
     };
 

@@ -1,13 +1,13 @@
-//! Backfill: the entries that other nodes have sent for the gaps of the journal.
+//! Backfill: the entries that other nodes have sent to fill the gaps of the journal.
 //!
 //! ```text
 //! backfill/<first index>-<last index>-<length>.seg   a segment with all records between these indexes
 //! backfill/INCOMING                                  the next one, until it is complete
 //! ```
 //!
-//! The segments of the journal form a chain, into which no file can be inserted atomically. So these files lie beside it,
-//! and MARK keeps its gaps. One rename adds a file, a crash costs only the incomplete one, and an older program ignores
-//! the folder.
+//! The segments of the journal form a chain, into which no file can be inserted atomically. So backfill files
+//! have their own folder, and MARK still lists the gaps. A single rename adds a file, a crash loses only the
+//! incomplete file, and an older program ignores the folder.
 
 use super::{
     FIRST_RECORD_OFFSET, Gap, JournalFiles, NextRecord, RecordReader, Segment, SegmentEnd, encode_head,
@@ -22,7 +22,8 @@ use std::sync::Arc;
 
 const FOLDER: &str = "backfill";
 const INCOMING_FILE: &str = "INCOMING";
-/// A journal with a limit is filled with at least this many files, because files are pruned as a whole.
+/// A backfill file takes at most this fraction (1/n) of the retention limit, because files are pruned as a
+/// whole.
 const MIN_FILES_IN_LIMIT: u64 = 8;
 
 /// A file that has all records from its first index up to `last`.
@@ -47,7 +48,7 @@ impl BackfillFile {
         (first <= last && length >= FIRST_RECORD_OFFSET && file.segment.path.ends_with(name)).then_some(file)
     }
 
-    /// The files beside the journal in this folder, in order.
+    /// The backfill files of the journal in `journal_dir`, in order.
     pub(crate) fn list(journal_dir: &Path) -> Result<Vec<BackfillFile>, Fault> {
         let dir = journal_dir.with_file_name(FOLDER);
         Ok(files::list(&dir)?.iter().filter_map(|(name, _)| BackfillFile::named(&dir, name)).collect())
@@ -66,7 +67,8 @@ impl BackfillFile {
 pub(crate) struct Backfills(Arc<Vec<BackfillFile>>);
 
 impl Backfills {
-    /// Opens the files beside the journal in this folder. One that is cut short is removed, and so fetched again.
+    /// Opens the backfill files of the journal in `journal_dir`. A truncated file is removed, so that it is
+    /// fetched again.
     pub(crate) fn open(journal_dir: &Path, notes: &mut Vec<String>) -> Result<Backfills, Fault> {
         files::remove(&journal_dir.with_file_name(FOLDER).join(INCOMING_FILE))?;
         let mut complete: Vec<BackfillFile> = Vec::new();
@@ -76,7 +78,7 @@ impl Backfills {
                 notes.push(format!("{} has another length than was written: fetched again", path.display()));
                 files::remove(path)?;
             } else if complete.last().is_some_and(|previous| previous.last >= file.segment.first) {
-                // A power failure has undone the removal of one of the two.
+                // The files overlap, because a power failure has undone the removal of one of them.
                 files::remove(path)?;
             } else {
                 complete.push(file);
@@ -105,7 +107,7 @@ impl JournalFiles {
         self.backfills.read().clone()
     }
 
-    /// The entries that neither the segments nor these files have, in order.
+    /// The ranges of entries that neither the segments nor the backfill files have, in order.
     pub(crate) fn open_gaps(&self, backfills: &Backfills) -> Vec<Gap> {
         let mut open = Vec::new();
         for gap in self.gaps.read().iter() {
@@ -138,8 +140,8 @@ pub struct FetchedRecords {
     bytes: Vec<u8>,
     /// The same records, and the index that follows them.
     pub page: JournalPage,
-    /// False if the node has sent nothing. Then it either lacks the entries, or has no transaction in or after them. `page`
-    /// claims the second, which only the tree of hashes can confirm.
+    /// False if the peer has sent nothing: it either lacks the entries, or has no transaction in or after
+    /// them. `page` assumes the latter, which only the Merkle tree can confirm.
     pub is_vouched: bool,
 }
 
@@ -210,7 +212,8 @@ impl BackfillWriter {
         self.journal.segment_bytes.min(share).saturating_sub(self.length)
     }
 
-    /// Appends records. They are synced at once, because one large sync would delay those of the log.
+    /// Appends records. They are synced at once, because one large sync later would delay the syncs of the
+    /// Raft log.
     pub fn append(&mut self, records: &FetchedRecords) -> Result<(), Fault> {
         let path = self.dir.join(INCOMING_FILE);
         let written = self.file.write_all(&records.bytes).and_then(|()| host::sync_data(&self.file, &path));

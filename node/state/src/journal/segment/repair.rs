@@ -1,7 +1,8 @@
 //! Scrubs the segments of the journal, and repairs them.
 //!
-//! All nodes store the same records. So the records of a peer are written over the damaged ones, if they end exactly where
-//! an intact record begins. The head of a segment follows from the previous segment, and MARK from all segments.
+//! All nodes store the same records. So a peer's records are written over the damaged ones, if they end
+//! exactly where an intact record begins. A segment's head is rebuilt from the previous segment, and MARK
+//! from all segments.
 
 use super::{
     FIRST_RECORD_OFFSET, JournalFiles, Mark, NextRecord, RecordReader, Segment, SegmentEnd, StoredRecord,
@@ -17,7 +18,7 @@ use std::sync::Arc;
 /// The bytes that are read in one step.
 const SCRUB_STEP_BYTES: u64 = 256 << 10;
 
-/// The scrubbing of a segment.
+/// The progress of scrubbing one segment.
 pub(crate) struct SegmentScrub {
     /// The first index of the segment.
     first: u64,
@@ -40,7 +41,7 @@ impl SegmentScrub {
         SegmentScrub { is_backfill: true, ..SegmentScrub::new(first) }
     }
 
-    /// The file, and the end of the one that it continues. None if it was pruned.
+    /// The file being scrubbed, and the end of the previous segment. None if the file was pruned.
     fn locate(&self, journal: &JournalFiles) -> Option<(Arc<Segment>, Option<SegmentEnd>)> {
         if !self.is_backfill {
             return journal.segment_with_previous(self.first);
@@ -179,8 +180,8 @@ pub(super) fn rebuild_mark(dir: &Path) -> Result<Mark, Fault> {
     Ok(mark)
 }
 
-/// The MARK that follows from the segments. An index without a record may be an entry without transactions, or part of a
-/// gap. Only MARK knew which, so all of them count as gaps.
+/// Derives MARK from the segments. An index without a record may be an entry without transactions, or part of
+/// a gap. Only the lost MARK could tell which, so all such indexes count as gaps.
 pub(crate) fn derive_mark(dir: &Path) -> Result<Mark, Fault> {
     // The first entry of a cluster has no transactions.
     let mut mark = Mark { covered: 1, ..Mark::default() };

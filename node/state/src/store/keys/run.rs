@@ -23,7 +23,7 @@ const MAGIC: &[u8; 8] = b"GJKEYS02";
 const KEY_BYTES: usize = size_of::<StoredKey>();
 pub(super) const MIN_KEY: StoredKey = [0; KEY_BYTES];
 pub(super) const MAX_KEY: StoredKey = [u8::MAX; KEY_BYTES];
-/// The first byte of a key is the number of its set.
+/// The number of possible key sets. The first byte of a key is the number of its set.
 const SETS: usize = 1 << u8::BITS;
 const CRC_BYTES: usize = 4;
 const WRITE_BUFFER_BYTES: usize = 256 << 10;
@@ -35,7 +35,8 @@ const BLOCK_CAPACITY: usize = BLOCK_BYTES + 32;
 const FILTER_BITS_PER_KEY: u64 = 10;
 /// The number of bits that each key sets in the Bloom filter.
 const FILTER_PROBES: u64 = 7;
-/// A run with more hashes has no filter. It would take more memory than a read of one block is worth.
+/// A run with more hashed keys has no Bloom filter. Saving one block read would not be worth the filter's
+/// memory.
 const MAX_FILTERED_KEYS: usize = 16 << 20;
 /// An entry of an index: a first key, an offset and a length.
 const INDEX_ENTRY_BYTES: usize = 32;
@@ -92,7 +93,7 @@ impl BloomFilter {
     }
 }
 
-/// A key as numbers in the same order. They compare several times faster than its bytes.
+/// A key as integers that sort in the same order. They compare several times faster than its bytes.
 #[inline]
 pub(super) fn sort_key(key: &StoredKey) -> (u128, u32) {
     let [high @ .., a, b, c, d] = *key;
@@ -136,7 +137,8 @@ pub(super) struct Run {
     /// The indexes that were read. Empty for a large run.
     indexes: Vec<OnceLock<Block>>,
     filter: BloomFilter,
-    /// The last key of each set, once a range of that set was read. It is none if the run has no key of the set.
+    /// For each key set, a lazily filled cache of its last key. The key is none if the run has no key of that
+    /// set.
     last_keys: [OnceLock<Option<StoredKey>>; SETS],
 }
 
@@ -204,8 +206,8 @@ impl Run {
         self.hashes > 0 && self.filter.may_contain(hash)
     }
 
-    /// False if a range begins after the run's last key in its set, and ends with that set at the latest. Rules mostly ask
-    /// for the keys of new records, which have the highest numbers.
+    /// False if the range lies within one key set, and begins after the run's last key in that set. This is
+    /// common, because rules mostly look up new records, which have the highest numbers.
     pub(super) fn may_overlap(
         self: &Arc<Run>,
         from: &StoredKey,
@@ -443,7 +445,7 @@ impl RunWriter {
         Ok(())
     }
 
-    /// Writes bytes with their checksum. Returns their entry.
+    /// Writes a block or an index with its checksum. Returns the index entry that points to it.
     fn put_checksummed(&mut self, first: &StoredKey, bytes: &[u8]) -> Result<Vec<u8>, Fault> {
         let length = (bytes.len() + CRC_BYTES) as u32; // about the size of a block
         let entry = [&first[..], &self.offset.to_le_bytes(), &length.to_le_bytes()].concat();

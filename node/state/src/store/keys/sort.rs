@@ -12,7 +12,7 @@ use std::collections::binary_heap::PeekMut;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// The number of a run that belongs to no store.
+/// The placeholder number for a run that belongs to no store.
 const UNLISTED: u64 = 0;
 
 /// Sorts changes, and writes them as a run.

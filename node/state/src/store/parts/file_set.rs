@@ -12,13 +12,13 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// Small files are merged if there are more of them.
+/// Small files are merged when there are more than this many.
 pub(crate) const MAX_SMALL_FILES: usize = 64;
 /// Larger files are not merged.
 const SMALL_FILE_BYTES: u64 = 256 << 20;
 /// The number of stale bytes that never causes a compaction.
 const TOLERATED_STALE_BYTES: u64 = 1 << 20;
-/// No part and no page is longer.
+/// The upper bound on the length of a part or page.
 const MAX_READ_BYTES: u32 = 17 << 20;
 
 pub(crate) fn file_name(number: u64) -> String {
@@ -177,7 +177,7 @@ impl FileSet {
         Ok(linked)
     }
 
-    /// Removes all other files from the folder.
+    /// Removes the files in the folder that are not in this set.
     pub(super) fn remove_unused(&self) -> Result<(), Fault> {
         for (name, path) in files::list(&self.dir)? {
             let is_live = name.parse().is_ok_and(|number| self.files.contains_key(&number));

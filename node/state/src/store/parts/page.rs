@@ -76,7 +76,8 @@ pub(super) fn rows(mut page: &[u8]) -> impl Iterator<Item = (&[u8], &[u8; ROW_BY
 /// The location of a page on disk. The page covers all names from its first one up to the first one of the next page.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Page {
-    /// Empty for the first page. No part needs to have this name.
+    /// The lower bound of the page's names. It is empty for the first page, and need not be the name of an
+    /// existing part.
     pub(crate) first_name: Vec<u8>,
     pub(crate) file: u64,
     pub(super) offset: u64,
@@ -102,7 +103,7 @@ impl Page {
         }
     }
 
-    /// True if these are its bytes.
+    /// True if these bytes have the page's checksum.
     pub(super) fn matches(&self, bytes: &[u8]) -> bool {
         crc_of(&[&self.first_name, bytes]) == self.crc
     }

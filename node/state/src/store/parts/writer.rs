@@ -1,4 +1,4 @@
-//! Writes newer parts and their pages into new files. The old files stay as they are.
+//! Writes changed parts and their pages into new files. The old files stay as they are.
 
 use super::page::{self, MAX_ROWS_PER_PAGE, Page, PartLocation, Row};
 use super::{END_NAME, PAGES_MAGIC, PARTS_MAGIC, Parts};
@@ -61,7 +61,7 @@ pub(crate) struct PartWriter {
     changes: Vec<RowChange>,
 }
 
-/// Newer parts whose file is durable, but still has its temporary name.
+/// Newly written parts whose file is durable, but still has its temporary name.
 pub(crate) struct UnpublishedParts {
     pub(crate) parts: Parts,
     path: PathBuf,
@@ -115,7 +115,7 @@ impl PartWriter {
         self.write_stored(name, stored, Digest::of(name, bytes), changed_at)
     }
 
-    /// Writes a part as it is stored elsewhere.
+    /// Writes a part that is already in its stored form, which may be compressed.
     pub(crate) fn write_stored(
         &mut self,
         name: &[u8],

@@ -1,12 +1,13 @@
-//! The events between the index of a book and that of a list of the ledger, which a comparison takes back.
+//! Reads the events between the book's log index and that of the ledger's account list, so that a comparison
+//! can subtract them.
 
 use crate::cli_error::CliError;
 use crate::remote::events::EventPages;
 use crate::show;
 use client::{Client, v1};
 
-/// Visits the events after `index`, up to `listed_index`. Returns the index after which they begin: if a restore
-/// has taken `index` back, this is the last one that it has kept.
+/// Visits the events after `index`, up to `listed_index`. Returns `index`, unless a restore has rolled it
+/// back: then the events begin after the last surviving index, which is returned instead.
 pub async fn for_each_event(
     client: &Client,
     mut index: u64,

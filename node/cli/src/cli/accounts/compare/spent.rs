@@ -1,7 +1,7 @@
-//! The comparison of the column `spent`: the money that a province's book has spent for the ledger.
+//! Compares the column `spent`: the money that a province's book has spent for the ledger.
 //!
-//! A book that has booked a payment twice, or one that a restore has taken back, may have frozen the right
-//! amount again since. Only this figure shows it.
+//! A book may have booked a payment twice, or kept one that a restore rolled back, and still have the right
+//! frozen amount. Only `spent` reveals such errors.
 
 use super::{Comparison, LEDGER_LINE, SortRow, later, split_sides, sum};
 use crate::cli::accounts::{fen, not_understood};
@@ -21,7 +21,8 @@ use uuid::Uuid;
 pub const COLUMN: &str = "spent";
 /// The name of the difference for programs.
 pub const DIFFERENCE: &str = "other_spent";
-/// The beginning of the references of a bridge. Its debits count even while the ledger keeps the accounts.
+/// The prefix of a bridge's booking references. A bridge's debits count even while the ledger holds the
+/// accounts.
 const BRIDGE_PREFIX: &str = "gongji:";
 
 /// The fen that both sides have spent, for one person or for all.
@@ -42,7 +43,7 @@ pub struct SpentSums {
 /// The rows of both sides, under each person's current id.
 pub struct SpentRows {
     sorter: ExternalSorter<SortRow>,
-    /// The current id for each former one. Few persons have one.
+    /// Maps former person ids to current ones. Few persons have a former id.
     current_ids: HashMap<Uuid, Uuid>,
 }
 
@@ -100,7 +101,7 @@ impl SpentRows {
     pub fn compare(mut self, book: &Table, comparison: &mut Comparison) -> Result<SpentSums, CliError> {
         let mut rows = book.rows()?;
         while rows.advance()? {
-            // The comparison of the amounts has reported a person who cannot be read.
+            // Skip unreadable persons, which the comparison of amounts has already reported.
             let Ok(Some(person)) = rows.parse(|rows| rows.person(PERSON)) else { continue };
             match rows.ledger_fen(COLUMN) {
                 Ok(fen) => self.add(person, rows.line(), fen)?,
@@ -129,7 +130,7 @@ impl SpentRows {
     }
 }
 
-/// `line` is the person's first one in the book.
+/// `line` is the person's first line in the book.
 fn print_difference(person: Uuid, line: Option<u64>, spent: Spent, output: Output) {
     let person = person.to_string();
     let book = line.map(|_| yuan::text(spent.book));
@@ -147,7 +148,7 @@ fn print_difference(person: Uuid, line: Option<u64>, spent: Spent, output: Outpu
     });
 }
 
-/// Refuses the export of a whole book that lacks the column. An area cannot compare it.
+/// Requires the column `spent` for a whole province with externally held accounts.
 pub fn require_column(rows: &Rows, scope: &Scope, is_externally_held: bool) -> Result<(), CliError> {
     if is_externally_held && scope.is_province() && !rows.has(COLUMN) {
         let what = tr!("the file has no column spent, so a payment that was booked twice would go unnoticed");

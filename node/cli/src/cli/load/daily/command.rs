@@ -1,4 +1,4 @@
-//! Runs the command for one export in a process of its own, and judges how it has ended.
+//! Runs the command for one export in a child process, and classifies its result.
 
 use super::export::{Export, is_complete};
 use crate::cli_error::{CliError, Exit};
@@ -17,9 +17,9 @@ use tokio::process::Command;
 /// The flags that a marker may have. The command itself checks their values.
 const MARKER_FLAGS: [&str; 4] = ["--count", "--max-ended", "--allow-odd-numbers", "--as-of"];
 
-/// The exit codes of a command that would end in the same way with this file again.
+/// Exit codes that blame the file: retrying it would fail in the same way.
 const FAULTS_OF_THE_FILE: [Exit; 5] = [Exit::Bug, Exit::Usage, Exit::Refused, Exit::NotFound, Exit::Differs];
-/// The other ones that a command may have.
+/// Exit codes that blame the environment, so the file is retried.
 const FAULTS_AROUND_IT: [Exit; 5] =
     [Exit::Unreachable, Exit::Unknown, Exit::NotAllowed, Exit::WrongCluster, Exit::Interrupted];
 
@@ -27,13 +27,14 @@ const FAULTS_AROUND_IT: [Exit; 5] =
 pub enum Verdict {
     Loaded {
         rows: u64,
-        /// The rows that are void, former or lower, or those of persons whom the ledger does not have.
+        /// The rows that are void, superseded by a later or higher insurance, or about persons not in the
+        /// ledger.
         skipped: u64,
         rejected: u64,
     },
-    /// The book has what the ledger has.
+    /// The book matches the ledger.
     Agrees,
-    /// The export's report has the reason.
+    /// The export has failed. Its report file says why.
     Failed,
 }
 
@@ -53,19 +54,19 @@ struct Count {
     rows: u64,
 }
 
-/// What the commands for all exports have in common.
+/// Runs the command for each export, with the flags that all of them share.
 pub struct Loader {
     program: PathBuf,
     flags: Vec<OsString>,
     known_only: bool,
 }
 
-/// The words of a marker. None if it has anything but its flags and their numbers.
+/// The command-line flags in a marker file. None if it holds anything but allowed flags and numbers.
 fn marker_flags(marker: &Path) -> Option<Vec<String>> {
     let text = program::text::read_unicode(marker).ok()?;
     let words: Vec<String> = text.replace('=', " ").split_whitespace().map(str::to_owned).collect();
     let is_flag = |word: &String| MARKER_FLAGS.contains(&word.as_str());
-    // A number of more digits may be an identity number, which an error would repeat.
+    // A longer number may be an identity number, which an error message would leak.
     let is_number = |word: &String| word.len() < 15 && word.parse::<u64>().is_ok();
     (words.first().is_none_or(is_flag) && words.iter().all(|word| is_flag(word) || is_number(word)))
         .then_some(words)
@@ -91,7 +92,7 @@ impl Loader {
         Ok(Loader { program, flags, known_only })
     }
 
-    /// Loads or compares an export, and writes its report. An error is no fault of the file.
+    /// Loads or compares an export, and writes its report. A bad file is not an `Err`.
     pub async fn load(&self, export: &Export, lock: File) -> Result<Verdict, CliError> {
         let path = export.report();
         let unwritten = |error: io::Error| io_error("write", &path, &error);

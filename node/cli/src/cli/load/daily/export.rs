@@ -1,4 +1,5 @@
-//! An export that the job has taken. It has a folder of its own, which is named by that time and by the file.
+//! An export that the daily job has picked up. Each has its own folder, named by the pickup time and the file
+//! name.
 
 use crate::cli_error::CliError;
 use crate::show::format_stamp;
@@ -10,9 +11,9 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-/// The end of the name of the file that says that an export is complete.
+/// The suffix of the marker file, which signals that an export is complete.
 pub const MARKER_SUFFIX: &str = ".ok";
-/// The beginnings of the names of exports.
+/// The file name prefix of each kind of export.
 const TABLES: [(&str, ExportTable); 3] = [
     ("persons", ExportTable::Persons),
     ("institutions", ExportTable::Institutions),
@@ -20,7 +21,8 @@ const TABLES: [(&str, ExportTable); 3] = [
 ];
 /// The form of the time in the name of a folder.
 const TIME_EXAMPLE: &str = "20270105T020000.000-";
-/// The longest name of an export, in bytes. The names of its folder and of its lists are longer.
+/// The longest name of an export, in bytes. It leaves room for the longer names of its folder and review
+/// files.
 pub const MAX_NAME_BYTES: usize = 200;
 
 /// The table whose export has this name.
@@ -31,7 +33,7 @@ pub fn table_of(name: &OsStr) -> Option<ExportTable> {
         .map(|(_, table)| table)
 }
 
-/// The beginning of a folder's name. It sorts like the time.
+/// The time prefix of an export's folder name. It sorts chronologically.
 pub fn format_time(time: SystemTime) -> String {
     let since_epoch = time.duration_since(UNIX_EPOCH).unwrap_or_default();
     let text = format_stamp(Stamp(since_epoch.as_millis() as u64)).replace(['-', ':'], "");
@@ -49,7 +51,7 @@ pub fn is_complete(file: &Path, marker: &Path) -> bool {
 
 pub struct Export {
     pub folder: PathBuf,
-    /// The time at which the job has taken it, from [`format_time`].
+    /// The pickup time, from [`format_time`].
     pub taken: String,
     /// The name of its file.
     pub name: OsString,
@@ -57,7 +59,7 @@ pub struct Export {
 }
 
 impl Export {
-    /// Reads the name of a folder. None if the job has not made it.
+    /// Parses an export's folder name. None if the job has not created the folder.
     pub fn at(folder: PathBuf) -> Option<Export> {
         let (taken, name) = folder.file_name()?.as_bytes().split_at_checked(TIME_EXAMPLE.len())?;
         let taken = str::from_utf8(taken).ok()?.to_owned();
@@ -85,9 +87,9 @@ impl Export {
         self.folder.join("indexes")
     }
 
-    /// Notes a load. One that has failed may have changed the ledger, too.
+    /// Records the log indexes around a load, even a failed one.
     pub fn note_indexes(&self, before: u64, after: u64, has_failed: bool) -> Result<(), CliError> {
-        // The work of a lost export is still lacking if its next load fails.
+        // Keep the earlier record, so that a lost export whose reload fails still counts as lost.
         if has_failed && self.was_loaded() {
             return Ok(());
         }
@@ -102,13 +104,14 @@ impl Export {
         std::fs::read_to_string(self.indexes()).is_ok_and(|text| text.contains("loaded"))
     }
 
-    /// True if a restore has lost log entries from the time of its load. A comparison of the book is never repeated.
+    /// True if a restore has lost log entries written during this export's load. Always false for a book,
+    /// which is only compared.
     pub fn is_lost(&self, losses: &[Loss]) -> bool {
         let text = std::fs::read_to_string(self.indexes()).unwrap_or_default();
         let indexes: Vec<u64> = text.split_whitespace().filter_map(|index| index.parse().ok()).collect();
         let (before, after) = match indexes[..] {
             [before, after] => (before, after),
-            // A note that cannot be read leaves the time open, and a second load is harmless.
+            // If the record is unreadable, assume the widest range. A second load is harmless.
             _ if self.indexes().exists() => (0, u64::MAX),
             _ => return false,
         };
@@ -116,12 +119,12 @@ impl Export {
             && losses.iter().any(|loss| before < loss.resumed_index && after >= loss.from_index)
     }
 
-    /// True if a file in its folder is a list that its load has written for people.
+    /// True if `name` is a list that the load has written for review, and not the export itself.
     pub fn has_list(&self, name: &OsStr) -> bool {
         is_list(name) && !name.as_bytes().starts_with(self.name.as_bytes())
     }
 
-    /// True if its success makes up for the failure of another export.
+    /// True if loading this export supersedes the failed one.
     pub fn replaces(&self, failed: &Export) -> bool {
         let are_books = self.table == ExportTable::Book && failed.table == ExportTable::Book;
         self.taken > failed.taken && (are_books || self.name == failed.name)

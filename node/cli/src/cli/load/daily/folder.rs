@@ -1,5 +1,6 @@
-//! The folder of the daily job. An export arrives in it, and moves through `pending` to `loaded` or `failed`. Its lists move to
-//! `review`. Each step is a rename, and the next run finishes what a killed one has begun.
+//! The folder of the daily job. An export arrives in it, and moves through `pending` to `loaded` or `failed`.
+//! Lists of rows to review move to `review`. Each step is a rename, so the next run can finish what a killed
+//! run began.
 
 use super::export::{Export, MARKER_SUFFIX, MAX_NAME_BYTES, format_time, is_complete, modified, table_of};
 use crate::cli_error::CliError;
@@ -18,22 +19,23 @@ const LOADED: &str = "loaded";
 const FAILED: &str = "failed";
 const REVIEW: &str = "review";
 const LOCK: &str = ".lock";
-/// The names that are no exports. The last one is there if the folder has a disk of its own.
+/// Entries that are not exports. `lost+found` exists if the folder is a mount point.
 const OWN_NAMES: [&str; 6] = [PENDING, LOADED, FAILED, REVIEW, LOCK, "lost+found"];
 
-/// The mode of the job's own folders. Their files have identity numbers, and whatever mode their sender has given them.
+/// The mode of the job's subfolders. Their files hold identity numbers, and keep whatever mode the sender
+/// gave them.
 const PRIVATE: u32 = 0o700;
-/// The bits of a mode that allow other users anything.
+/// The file mode bits that give other users any access.
 const OTHERS: u32 = 0o007;
 
-/// A file that needs a person.
+/// A file that needs an operator's attention.
 pub struct Problem {
     /// The table whose alert it raises.
     pub table: ExportTable,
     pub text: String,
 }
 
-/// The folder, while no other run uses it.
+/// The job's folder, locked against other runs.
 pub struct Folder {
     path: PathBuf,
     lock: File,
@@ -53,7 +55,7 @@ fn remove(folder: &Path) -> Result<(), CliError> {
     fs::remove_dir_all(folder).map_err(|error| io_error("write", folder, &error))
 }
 
-/// The names in a folder, in their order.
+/// The sorted names in a folder.
 fn names(folder: &Path) -> Result<Vec<OsString>, CliError> {
     let names =
         fs::read_dir(folder).and_then(|entries| entries.map(|entry| Ok(entry?.file_name())).collect());
@@ -66,7 +68,7 @@ fn is_file(path: &Path) -> bool {
     path.symlink_metadata().is_ok_and(|metadata| metadata.is_file())
 }
 
-/// True if a file has not changed for some time. Unlike the time of its contents, no sender can set this one.
+/// True if a file has not changed for `time`. Uses ctime, which a sender cannot set, unlike mtime.
 fn has_rested(path: &Path, time: Duration) -> bool {
     let changed = |metadata: fs::Metadata| UNIX_EPOCH + Duration::from_secs(metadata.ctime().unsigned_abs());
     path.symlink_metadata().is_ok_and(|metadata| changed(metadata) + time <= time_of_day())
@@ -108,7 +110,7 @@ impl Folder {
         Ok(names(&folder)?.into_iter().filter_map(|name| Export::at(folder.join(name))).collect())
     }
 
-    /// Deletes the exports that are done with and were taken too long ago.
+    /// Deletes the finished exports that were picked up more than `keep` ago.
     pub fn prune(&self, keep: Duration) -> Result<(), CliError> {
         let oldest = format_time(time_of_day() - keep);
         for stage in [LOADED, FAILED, REVIEW] {
@@ -157,13 +159,13 @@ impl Folder {
                     shown
                 )
             };
-            // A file of unknown contents may have deaths, which matter most.
+            // An unknown file counts as persons, since deaths matter most.
             problems.push(Problem { table: table.unwrap_or(ExportTable::Persons), text });
         }
         Ok(problems)
     }
 
-    /// Takes the marker first, so that none is ever left without its file.
+    /// Moves an export to `pending`, marker first, so that no marker is orphaned.
     fn take(&self, name: &OsStr, marker: &Path) -> Result<(), CliError> {
         let mut folder = OsString::from(format_time(time_of_day()));
         folder.push(name);
@@ -173,7 +175,7 @@ impl Folder {
         self.take_file(&export)
     }
 
-    /// Moves a file to its marker. If it has been written since, it waits for a new one.
+    /// Moves a file next to its marker, or discards the marker if the file is newer.
     fn take_file(&self, export: &Export) -> Result<(), CliError> {
         let file = self.path.join(&export.name);
         if is_complete(&file, &export.marker()) {
@@ -196,7 +198,7 @@ impl Folder {
         Ok(())
     }
 
-    /// True while an export that a restore has lost is neither loaded again nor made up for.
+    /// True while an export that a restore has lost is neither reloaded nor superseded.
     pub fn lacks_lost(&self, losses: &[Loss]) -> Result<bool, CliError> {
         Ok(self.exports(PENDING)?.iter().chain(&self.failed()?).any(|export| export.is_lost(losses)))
     }
@@ -208,7 +210,7 @@ impl Folder {
         Ok(exports)
     }
 
-    /// Moves an export out of `pending`. Returns the new paths of its lists.
+    /// Moves an export out of `pending`. Returns the new paths of its review files.
     pub fn put_away(&self, export: &Export, has_failed: bool) -> Result<Vec<PathBuf>, CliError> {
         let in_stage = |stage| self.path.join(stage).join(export.folder.file_name().unwrap_or_default());
         let mut lists = Vec::new();
@@ -222,7 +224,7 @@ impl Folder {
         Ok(lists)
     }
 
-    /// The failed exports that nobody has taken out or made up for.
+    /// The failed exports that are neither removed nor superseded.
     fn failed(&self) -> Result<Vec<Export>, CliError> {
         let loaded = self.exports(LOADED)?;
         let mut failed = self.exports(FAILED)?;
@@ -230,7 +232,7 @@ impl Folder {
         Ok(failed)
     }
 
-    /// The same, for people.
+    /// Describes the failed exports.
     pub fn failures(&self) -> Result<Vec<Problem>, CliError> {
         let problem = |export: &Export| Problem {
             table: export.table,

@@ -18,7 +18,7 @@ const PROGRAM: &str = "daily-job";
 pub struct Reporter {
     client: Client,
     scope: Scope,
-    /// False below the rule level that has these reports.
+    /// False if the rule level is too low for these reports.
     is_heard: bool,
 }
 
@@ -33,7 +33,7 @@ impl Reporter {
         })
     }
 
-    /// Fails for a wrong key, which each load would take for a fault of its file.
+    /// Fails for a wrong pseudonymisation key. Otherwise, every load would fail and blame its file.
     pub async fn check_key(&self, key: &KeyArgs) -> Result<(), CliError> {
         let Some(key) = key.read()? else { return Ok(()) };
         person_key::check(&key, &self.client).await
@@ -49,13 +49,14 @@ impl Reporter {
         programs.find(|own| own.office == self.scope.code && own.program == PROGRAM)
     }
 
-    /// The last loss, and the earlier ones since the job's last report.
+    /// The latest restore loss, and earlier ones that the job has not reported.
     pub fn open_losses<'a>(&self, restore: &'a Restore) -> &'a [Loss] {
         let settled = self.own_line(restore).map_or(0, |own| own.settled_losses as usize);
         &restore.losses[settled.min(restore.losses.len().saturating_sub(1))..]
     }
 
-    /// True while a death or a stop in a lost export could keep a lost bill from being paid again.
+    /// True while lost exports must wait for the lost bills, because a reloaded death or insurance stop could
+    /// block their payment.
     pub async fn awaits_bills(&self, restore: &Restore) -> Result<bool, CliError> {
         let restored_at = restore.restored_at.and_then(|time| SystemTime::try_from(time).ok());
         let age = restored_at.and_then(|time| time_of_day().duration_since(time).ok());
@@ -63,8 +64,8 @@ impl Reporter {
             && !self.client.provinces_without_bills().await?.is_empty())
     }
 
-    /// Says that nothing is left to load again, unless the ledger knows that. From the first time on, the province waits for
-    /// the job after a restore.
+    /// Reports that nothing is left to reload, unless already reported. The first report also puts the job on
+    /// the province's checklist for later restores.
     pub async fn report_repeated(&self, restore: Option<&Restore>) -> Result<(), CliError> {
         if restore.and_then(|restore| self.own_line(restore)).is_some_and(|own| own.has_repeated) {
             return Ok(());

@@ -1,10 +1,11 @@
-//! Holds differences back, because a later row of the ledger may cancel one. A till keeps no row of a reversed settlement, or
-//! of a refused cancellation, while the ledger has two.
+//! Buffers differences, because a later ledger row may cancel one out. For a reversed settlement or a refused
+//! cancellation, the ledger has two opposite rows, and a till has none.
 
 use super::Difference;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The most differences that are held. So many mean a wrong file, for which a few more do not matter.
+/// The most buffered differences. This many indicate a wrong file, so a few missed cancellations do not
+/// matter.
 const CAPACITY: usize = 100_000;
 
 /// A payment, the amounts of one of its rows, and the number of that row.
@@ -13,7 +14,7 @@ type Key = (String, [i128; 4], u64);
 #[derive(Default)]
 pub struct HeldRows {
     rows: BTreeMap<u64, Difference>,
-    /// Those that only the ledger has.
+    /// The keys of the buffered rows that only the ledger has.
     unmatched: BTreeSet<Key>,
     count: u64,
 }

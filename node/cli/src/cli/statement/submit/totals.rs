@@ -16,14 +16,14 @@ use std::collections::BTreeMap;
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Sums {
     lines: u64,
-    /// The amount that is paid, or else that of the line.
+    /// For a payment, the amount paid. Otherwise the line's amount.
     pub amount: i128,
     pub to_payee: i128,
     pub to_fund: i128,
 }
 
 impl Sums {
-    /// `advanced` is the part of the line that the payee has from the fund.
+    /// `advanced` is what the prepayment fund has advanced to the payee.
     pub fn of(line: &MarkedLine, advanced: i128) -> Sums {
         let to_fund =
             ClearingLine::unreturned_advance(advanced, line.amount - line.outstanding).min(line.paid);
@@ -38,7 +38,7 @@ impl Sums {
         self.to_fund += other.to_fund;
     }
 
-    /// The amount, and for a payment its two parts.
+    /// The amount, and a payment's parts for payee and fund.
     pub fn cells(&self, mark: Mark) -> [Cell; 3] {
         let part = |fen| if mark.is_payment() { yuan::format_grouped(fen) } else { String::new() };
         [yuan::format_grouped(self.amount), part(self.to_payee), part(self.to_fund)].map(show::number)
@@ -49,12 +49,12 @@ impl Sums {
 struct Total {
     mark: Mark,
     direction: Direction,
-    /// The province at the other end. None for all of them.
+    /// The counterparty province. None for the total over all provinces.
     other: Option<Province>,
     sums: Sums,
 }
 
-/// The totals of each mark and direction: those of each other province, and then that of all.
+/// For each mark and direction: one total per counterparty province, then the overall total.
 fn totals(marked: &MarkedLines, sums: &[Sums]) -> Vec<Total> {
     let owner = Owner::from(marked.province);
     let mut totals = Vec::new();
