@@ -18,7 +18,7 @@ use crate::raft::transport::{ConnectionPool, Transport};
 use crate::raft::{Consensus, Member, NodeId, salvage};
 use crate::read::Reads;
 use crate::service::shared::{Addresses, Shared};
-use crate::service::starting::{LentFiles, StartingNode};
+use crate::service::starting::{StartingNode, StartupFiles};
 use crate::service::{cluster::ClusterService, ledger::LedgerService, peer::PeerService, serve};
 use crate::tasks::audit_log;
 use crate::trust::certificate::Certificate;
@@ -141,7 +141,7 @@ impl Node {
         let node = node.await;
         drop(started);
         let connections = serving.await?;
-        host::blocking(move || starting.files.lend_state(None)).await?;
+        host::blocking(move || starting.files.share_state(None)).await?;
 
         let mut node = node?;
         node.serve(connections, console);
@@ -378,7 +378,7 @@ async fn open_data_dir(
     }
     let starting = StartingNode {
         pool: Arc::new(pool),
-        files: LentFiles::new(&data_dir),
+        files: StartupFiles::new(&data_dir),
         progress,
         addresses,
         commit: settings.commit,

@@ -44,7 +44,8 @@ impl Fixture {
         let external_areas: Vec<&'static str> = chosen.map(|(area, _)| *area).collect();
         setup::register(client, Some(history), &AREAS).await?;
 
-        let enrol = |family: &Family| family.enrol_beside(&external_areas, plan.credit, history.now());
+        let enrol =
+            |family: &Family| family.enrol_with_external_areas(&external_areas, plan.credit, history.now());
         let accept = |family: &Family| {
             if external_areas.contains(&family.donor_area) {
                 family.accept_and_fund(plan.quota)

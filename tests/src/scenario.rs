@@ -130,10 +130,10 @@ impl Scenario {
         let entries = &reference.stream.entries;
         report.add("acknowledged once", checker::acknowledged_once(&ops, entries));
         report.add("only client requests", checker::only_client_requests(&ops, entries));
-        report.add("all known", checker::all_known(&ops));
+        report.add("all known", checker::all_outcomes_known(&ops));
         let read_times: Vec<ReadTime> = reads.iter().map(|read| read.time).collect();
         report.add("real time", checker::real_time(&ops, &read_times));
-        report.add("as expected", checker::as_expected(&ops));
+        report.add("as expected", checker::outcomes_as_expected(&ops));
         report.add(
             "not vacuous",
             checker::not_vacuous(entries, self.setup_index, transactions, REQUIRED_EVENTS),

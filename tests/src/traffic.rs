@@ -14,7 +14,7 @@ use tokio::task::JoinSet;
 use tokio::time::MissedTickBehavior;
 use workload::{
     Family, Kind, Mix, Request, Traffic, TrafficProfile, accept, credit, propose, reduce_quota, release,
-    set_quota, unique_name, yuan,
+    set_quota, unique_reference, yuan,
 };
 
 /// The shortest timeout of callers that wait for an answer.
@@ -179,7 +179,8 @@ impl Worker {
         let fen = self.traffic.rng.random_range(1..100_000);
         let next = match self.traffic.rng.random_range(0..10) {
             0..6 if self.fixture.is_external(&family) => {
-                let funded = family.fund_quota(fen, unique_name(&mut self.traffic.rng, SystemTime::now()));
+                let funded =
+                    family.fund_quota(fen, unique_reference(&mut self.traffic.rng, SystemTime::now()));
                 self.submit_until_known(funded, Expect::Done).await.map(|_| relation)
             }
             0..6 => {

@@ -136,7 +136,7 @@ fn a_node_with_a_limit_gets_the_newest_entries_and_clients_find_the_others() {
         let Absence { mut scenario, absent, missed, last } = Absence::with_flags(seed, &flags).await;
         let cluster = &mut scenario.cluster;
         wait_for_backfill(cluster, absent).await;
-        assert!(node::state::files::tree_bytes(&cluster.nodes[absent].data.join("backfill")) <= 8 << 10);
+        assert!(node::state::files::dir_size(&cluster.nodes[absent].data.join("backfill")) <= 8 << 10);
         assert!(stream_of(cluster, absent, last).await.from > missed);
 
         let alone = cluster.client_of(absent).prove(missed, 0).await.expect_err("it lacks the entry");

@@ -128,7 +128,7 @@ async fn nothing_is_lost_on_hosts_with_delays() {
     assert_clean(&checker::stream_in_order("the first host", &entries));
     assert_clean(&checker::acknowledged_once(&ops, &entries));
     assert_clean(&checker::only_client_requests(&ops, &entries));
-    assert_clean(&checker::as_expected(&ops));
+    assert_clean(&checker::outcomes_as_expected(&ops));
     assert_clean(&checker::not_vacuous(&entries, setup_index, payments as usize, &["Settled"]));
     let mut waited: Vec<Duration> =
         ops[setup_ops..].iter().map(|op| op.attempts[0].returned - op.attempts[0].invoked).collect();

@@ -10,7 +10,7 @@ use client::v1::{FeedRequest, ListMovementsRequest, Reason, ReconcileRequest, re
 use client::{Caller, Client, Keeper, Outcome};
 use h2::RecvStream;
 use h2::client::SendRequest;
-use node::trust::issue::{self, Authority, DAY, from_now};
+use node::trust::issue::{self, Authority, DAY, validity_from_now};
 use prost::Message;
 use proto::status::reason_of;
 use std::io;
@@ -42,7 +42,7 @@ struct Certificates {
 
 impl Certificates {
     fn create(folder: &Path) -> Certificates {
-        let authority = Authority::create(&folder.join("authority"), "test", from_now(DAY));
+        let authority = Authority::create(&folder.join("authority"), "test", validity_from_now(DAY));
         Certificates { authority: authority.expect("an authority"), folder: folder.to_owned() }
     }
 
@@ -51,7 +51,8 @@ impl Certificates {
         let folder = self.folder.join(place);
         issue::request(&folder, "own", &names[0]).expect("a key");
         let key = issue::read_request_key(&folder.join("own.csr")).expect("its request");
-        let certificate = self.authority.issue(&names, &[], &key, from_now(DAY)).expect("a certificate");
+        let certificate =
+            self.authority.issue(&names, &[], &key, validity_from_now(DAY)).expect("a certificate");
         std::fs::write(folder.join("own.crt"), certificate).expect("written");
         std::fs::copy(self.folder.join("authority/ca.crt"), folder.join("ca.crt")).expect("copied");
         Keyring::open(folder).expect("a keyring")
@@ -194,7 +195,7 @@ async fn count_events(client: &Client, through: u64) -> usize {
 #[test]
 fn hospitals_that_read_nothing_leave_room_for_everybody_else() {
     run(async |seed| {
-        node::listener::raise_open_files();
+        node::listener::raise_open_file_limit();
         let hospitals = number_from_env("GONGJI_TEST_HOSPITALS", 60);
         let folder = tempfile::tempdir().expect("a folder");
         let certificates = Certificates::create(folder.path());

@@ -113,7 +113,7 @@ fn a_fast_candidate_waits_for_a_slow_voter() {
 
 /// The size of a node's log. It grows as soon as the node votes, before that vote is synced.
 fn log_bytes(cluster: &Cluster, node_index: usize) -> u64 {
-    node::state::files::tree_bytes(&cluster.nodes[node_index].data.join("log"))
+    node::state::files::dir_size(&cluster.nodes[node_index].data.join("log"))
 }
 
 /// The wait for an election doubles after each failure, and would soon be longer than this test. But a candidate has no

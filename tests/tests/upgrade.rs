@@ -159,7 +159,7 @@ fn a_cluster_is_upgraded_under_load_forth_and_back() {
         let entries = scenario.watcher.entries(nodes[0].digest_index).await.entries;
         let ops = scenario.history.ops();
         assert_clean(&checker::acknowledged_once(&ops, &entries));
-        assert_clean(&checker::all_known(&ops));
+        assert_clean(&checker::all_outcomes_known(&ops));
     });
 }
 

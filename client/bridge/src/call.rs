@@ -49,7 +49,7 @@ impl Action {
 }
 
 /// A reason as books and tables write it: `BELOW_FLOOR`.
-pub fn reason_word(reason: Option<DeclineReason>) -> &'static str {
+pub fn reason_name(reason: Option<DeclineReason>) -> &'static str {
     reason.map_or("", |reason| reason.as_str_name().trim_start_matches("DECLINE_REASON_"))
 }
 
@@ -64,7 +64,7 @@ pub fn fen(yuan: &str) -> Result<i64> {
 }
 
 /// Reads an amount that may be negative.
-pub fn signed_fen(yuan: &str) -> Result<i64> {
+pub fn parse_signed_fen(yuan: &str) -> Result<i64> {
     match yuan.strip_prefix('-') {
         Some(magnitude) => Ok(-fen(magnitude)?),
         None => fen(yuan),
@@ -72,7 +72,7 @@ pub fn signed_fen(yuan: &str) -> Result<i64> {
 }
 
 /// When a join of two persons is undone: the amount that the person who is split off had spent in `province`.
-pub fn spent_by_other(undone: &JoinUndone, province: &str) -> Result<i64> {
+pub fn spent_by_unjoined(undone: &JoinUndone, province: &str) -> Result<i64> {
     let sum = undone.other_spent.iter().find(|sum| sum.province == province);
-    sum.map_or(Ok(0), |sum| signed_fen(&sum.spent))
+    sum.map_or(Ok(0), |sum| parse_signed_fen(&sum.spent))
 }

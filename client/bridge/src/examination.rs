@@ -40,7 +40,7 @@ pub async fn pay(command: &str) -> Result<()> {
 }
 
 /// The error for a `--pay-command` that fails even with nothing frozen, and so proves nothing.
-pub fn pays_nothing() -> BridgeError {
+pub fn ineffective_pay_command() -> BridgeError {
     let what = message!("--pay-command pays nothing from the test account, even while nothing is frozen");
     BridgeError::new(Exit::Usage, what)
 }

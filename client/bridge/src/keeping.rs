@@ -71,7 +71,11 @@ pub fn millis(time: SystemTime) -> u64 {
 
 /// True if the changeover at `changeover_ms` is still in the ledger's history, and a later one has made the
 /// accounts externally held again.
-pub async fn have_come_back(ledger: &Ledger, status: &LedgerStatus, changeover_ms: u64) -> Result<bool> {
+pub async fn is_externally_held_again(
+    ledger: &Ledger,
+    status: &LedgerStatus,
+    changeover_ms: u64,
+) -> Result<bool> {
     if !status.is_externally_held() || millis(status.since()) <= changeover_ms {
         return Ok(false);
     }

@@ -17,7 +17,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 const QUERY_TIMEOUT: Duration = Duration::from_secs(6);
 /// The rule level from which the ledger records book comparisons. Older nodes would mistake the report for an
 /// export of persons.
-const COMPARISON_LEVEL: u32 = 10;
+const COMPARISON_RULE_LEVEL: u32 = 10;
 
 /// A client for the nodes that the settings name.
 #[derive(Clone, Debug)]
@@ -199,7 +199,7 @@ impl Ledger {
     /// Tells the ledger how a comparison of the book has ended (rule `person-export`).
     pub async fn report_comparison(&self, failed: bool) -> Result<()> {
         let NodeInfo { time, rule_level, .. } = self.identify().await?;
-        if rule_level < COMPARISON_LEVEL {
+        if rule_level < COMPARISON_RULE_LEVEL {
             return Ok(());
         }
         let table = ExportTable::Book.into();

@@ -1,6 +1,6 @@
 //! Metrics and the health checks. They name no person, and show no money.
 
-use crate::call::{Action, reason_word};
+use crate::call::{Action, reason_name};
 use crate::error::BridgeError;
 use crate::keeping::ledger_keeps_accounts;
 use crate::ledger::{Ledger, LedgerStatus};
@@ -130,7 +130,7 @@ pub struct Monitor {
 }
 
 /// The decline reasons that only an operator can resolve, not the donor.
-const NEED_AN_OPERATOR: [DeclineReason; 2] = [DeclineReason::AccountUnknown, DeclineReason::Other];
+const OPERATOR_DECLINE_REASONS: [DeclineReason; 2] = [DeclineReason::AccountUnknown, DeclineReason::Other];
 
 fn counters(label: &'static str, values: &[&'static str]) -> Counters {
     let family = Counters::default();
@@ -148,7 +148,7 @@ impl Monitor {
             events: Counter::default(),
             calls: counters("procedure", &actions.map(Action::word)),
             applications: counters("end", &["funded", "declined", "lapsed"]),
-            declines: counters("reason", &NEED_AN_OPERATOR.map(|reason| reason_word(Some(reason)))),
+            declines: counters("reason", &OPERATOR_DECLINE_REASONS.map(|reason| reason_name(Some(reason)))),
             errors: counters("source", &["book", "database", "ledger", "outbox"]),
             transactions: Histogram::new(exponential_buckets(0.001, 2.0, 14)),
             call_durations: Histogram::new(exponential_buckets(0.001, 2.0, 14)),
@@ -162,9 +162,9 @@ impl Monitor {
 
     /// Counts a declined application, and logs one that needs an operator.
     pub fn record_decline(&self, application: &str, reason: DeclineReason) {
-        let word = reason_word(Some(reason));
+        let word = reason_name(Some(reason));
         self.declines.get_or_create(&[("reason", word)]).inc();
-        if NEED_AN_OPERATOR.contains(&reason) {
+        if OPERATOR_DECLINE_REASONS.contains(&reason) {
             tracing::warn!(
                 application,
                 reason = word,
@@ -246,7 +246,7 @@ impl Monitor {
         let is_healthy = self.reasons_not_ready().is_empty();
         let state = self.state.lock();
         let progress = &state.progress;
-        let certificate = program::monitor::ledger_certificate(self.client.certificate_expiry());
+        let certificate = program::monitor::certificate_expiry_gauge(self.client.certificate_expiry());
         let gauges = [
             (certificate.name, certificate.help, certificate.value),
             ("healthy", "1 while the health check passes", f64::from(is_healthy)),

@@ -6,7 +6,7 @@ use crate::until;
 use axum::extract::Path;
 use axum::http::{HeaderMap, StatusCode};
 use axum::routing::post;
-use bridge::call::{Action, reason_word};
+use bridge::call::{Action, reason_name};
 use bridge::http::book::{Answer, Call, Decision, Figures};
 use client::v1::DeclineReason;
 use parking_lot::Mutex;
@@ -188,7 +188,7 @@ async fn answer(
     let result = match decision {
         Decision::Done => "OK",
         Decision::VersionDiffers => "VERSION_DIFFERS",
-        Decision::Refused(reason) => reason_word(Some(reason)),
+        Decision::Refused(reason) => reason_name(Some(reason)),
     };
     (StatusCode::OK, json!({ "result": result, "account": account }).to_string())
 }

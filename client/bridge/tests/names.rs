@@ -93,7 +93,7 @@ fn tables_and_procedures_are_published() {
         );
         names.push(format!("value gongji_waiting.answer {}", Obstacle::FreedId.word()));
         let reasons = (1..100).filter_map(|number| DeclineReason::try_from(number).ok());
-        names.extend(reasons.map(|reason| format!("answer {}", call::reason_word(Some(reason)))));
+        names.extend(reasons.map(|reason| format!("answer {}", call::reason_name(Some(reason)))));
         names.push(format!("reference {}", call::funding_reference("APPLICATION")));
         published::check("bridge-database", names);
     });

@@ -40,7 +40,8 @@ fn issue_certificate(authority: &Authority, root: &Path, folder: &str, file: &st
     let folder = root.join(folder);
     issue::request(&folder, file, &names[0]).expect("a key");
     let key = issue::read_request_key(&folder.join(file).with_extension("csr")).expect("a request");
-    let certificate = authority.issue(names, &[], &key, issue::from_now(Duration::from_secs(90 * 86_400)));
+    let certificate =
+        authority.issue(names, &[], &key, issue::validity_from_now(Duration::from_secs(90 * 86_400)));
     fs::write(folder.join(file).with_extension("crt"), certificate.expect("a certificate")).expect("written");
     fs::copy(root.join("authority/ca.crt"), folder.join("ca.crt")).expect("copied");
 }
@@ -70,7 +71,7 @@ impl Nation {
         let folder = tempfile::Builder::new().prefix("gongji-bridge-").tempdir().expect("a temporary folder");
         let root = folder.path();
         let nodes = [32_000_001, 41_000_001, 11_000_001][..voters].to_vec();
-        let valid = issue::from_now(Duration::from_secs(365 * 86_400));
+        let valid = issue::validity_from_now(Duration::from_secs(365 * 86_400));
         let authority = Authority::create(&root.join("authority"), "gongji", valid).expect("an authority");
         let operator = Name::Operator { province: None, person: None };
         let all = [Name::National, Name::Platform, operator, Name::Province(32), Name::Province(41)];

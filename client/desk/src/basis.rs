@@ -36,7 +36,7 @@ pub enum Record {
     Payment(String),
     /// Whether a recovery stands.
     Recovery(String),
-    Line(Line, LineUse),
+    Line(Line, LineAction),
     /// All versions of a setting.
     Setting(Setting),
 }
@@ -51,7 +51,7 @@ pub struct Line {
 
 /// What is done to a line.
 #[derive(Clone, Copy, Debug)]
-pub enum LineUse {
+pub enum LineAction {
     Confirm,
     Dispute,
     Pay,
@@ -190,25 +190,25 @@ fn unused_quota_facts(relation: &pb::Relation) -> Value {
 }
 
 /// The facts of a clearing line that matter to `province`. The other side's confirmation never does.
-fn line_facts(line: &pb::ClearingLine, purpose: LineUse, province: &str) -> Value {
+fn line_facts(line: &pb::ClearingLine, purpose: LineAction, province: &str) -> Value {
     match purpose {
-        LineUse::Confirm => {
+        LineAction::Confirm => {
             let is_payer = province_of(&line.payer) == province;
             let is_confirmed = if is_payer { line.payer_confirmed } else { line.payee_confirmed };
             json!({"amount": line.amount, "is_confirmed": is_confirmed, "disputes": line.disputes.len()})
         }
-        LineUse::Dispute => {
+        LineAction::Dispute => {
             let own = line.disputes.iter().filter(|dispute| dispute.province == province);
             json!({"amount": line.amount, "own_disputes": own.count()})
         }
-        LineUse::Pay => json!({
+        LineAction::Pay => json!({
             "amount": line.amount,
             "paid": line.paid,
             "advanced": line.advanced,
             "recall": line.recall,
             "disputes": line.disputes.len(),
         }),
-        LineUse::Recall => json!({"paid": line.paid, "recall": line.recall}),
+        LineAction::Recall => json!({"paid": line.paid, "recall": line.recall}),
     }
 }
 

@@ -7,17 +7,17 @@ use serde_json::{Value, json};
 use wire::transaction_types::{Choice, Field, Form, TRANSACTION_TYPES, TransactionType};
 
 // The transaction types, by the offices that may send them. A test compares them with the table of rights.
-const OF_NATION: &str = "activate_rules adjust_prepayment register_area register_province set_area_open set_calendar \
+const FOR_NATIONAL_AGENCY: &str = "activate_rules adjust_prepayment register_area register_province set_area_open set_calendar \
     set_policy set_time_back";
-const OF_NATION_AND_PROVINCES: &str =
+const FOR_NATIONAL_AND_PROVINCES: &str =
     "merge_area set_account_keeping set_area_terms set_province_terms set_tariff";
-const OF_PROVINCES: &str =
+const FOR_PROVINCES: &str =
     "fund_prepayment move_institution recall_prepayment register_institution replace_institution";
-const OF_PROVINCES_AND_AREAS: &str = "abandon_transfer accept_transfer apply_transfer book_credit complete_transfer \
+const FOR_PROVINCES_AND_AREAS: &str = "abandon_transfer accept_transfer apply_transfer book_credit complete_transfer \
     debit_account decline_application fail_transfer import_quota import_relation \
     move_within_province payout receive_transfer reduce_quota return_payout send_transfer set_coverage set_direct_limits \
     set_insurance_status set_priority set_retired terminate_insurance";
-const OF_ALL: &str = "enrol_person reverse";
+const FOR_ALL_OFFICES: &str = "enrol_person reverse";
 /// No office is offered these, and nodes refuse them from rule level 8 on. Items of earlier versions may have them.
 const WITHDRAWN: [&str; 2] = ["fund_application", "fund_quota"];
 
@@ -66,9 +66,11 @@ pub fn field_name(name: &str) -> String {
 
 fn is_for(office: Office, transaction_type: &str) -> bool {
     let lists: &[&str] = match office {
-        Office::National => &[OF_NATION, OF_NATION_AND_PROVINCES, OF_ALL],
-        Office::Province(_) => &[OF_NATION_AND_PROVINCES, OF_PROVINCES, OF_PROVINCES_AND_AREAS, OF_ALL],
-        Office::Area(_) => &[OF_PROVINCES_AND_AREAS, OF_ALL],
+        Office::National => &[FOR_NATIONAL_AGENCY, FOR_NATIONAL_AND_PROVINCES, FOR_ALL_OFFICES],
+        Office::Province(_) => {
+            &[FOR_NATIONAL_AND_PROVINCES, FOR_PROVINCES, FOR_PROVINCES_AND_AREAS, FOR_ALL_OFFICES]
+        }
+        Office::Area(_) => &[FOR_PROVINCES_AND_AREAS, FOR_ALL_OFFICES],
     };
     lists.iter().flat_map(|list| list.split_whitespace()).any(|name| name == transaction_type)
 }

@@ -91,7 +91,7 @@ impl Delivery {
         let (Some(setting), Some(seen)) = (self.item.setting(), seen) else { return Ok(false) };
         let present = setting.read(&self.client.on_behalf_of(&self.item.maker_name())).await?;
         let own = self.item.steps.iter().filter_map(|step| setting.complete(step.call().1));
-        Ok(versions::has_others(&present, seen, &own.collect::<Vec<_>>()))
+        Ok(versions::has_foreign_version(&present, seen, &own.collect::<Vec<_>>()))
     }
 
     /// The steps to send now. Those of a clearing or a recovery case are sent together. Any other step waits

@@ -106,7 +106,7 @@ pub fn check_note(note: Option<String>) -> Result<Option<String>> {
         let text = || tr!("a note has at most {} characters", MAX_NOTE_CHARS);
         return Err(Error::bad_request("NOTE_TOO_LONG", text).at("note"));
     }
-    identity_number::refuse_in(note).map_err(|error| error.at("note"))?;
+    identity_number::refuse_in_text(note).map_err(|error| error.at("note"))?;
     Ok(Some(note.to_owned()))
 }
 
@@ -186,7 +186,7 @@ fn belong_together(steps: &[Checked]) -> bool {
 
 impl Checked {
     fn to_step(&self) -> Step {
-        let transaction = JsonCodec::of("Transaction").write_short(&self.message);
+        let transaction = JsonCodec::of("Transaction").write_compact(&self.message);
         Step { transaction, forecast: None, promise: None, request_id: None, result: None, lost_result: None }
     }
 }

@@ -5,7 +5,7 @@
 //! gift across days, clerks, relatives or donors does not evade the threshold.
 
 use crate::error::Result;
-use crate::item::{Concern, Item, State};
+use crate::item::{ApprovalReason, Item, State};
 use crate::store::Store;
 use crate::{funding, history};
 use client::{Client, Yuan};
@@ -43,23 +43,23 @@ pub async fn concern(
     store: &Arc<Store>,
     item: &Item,
     threshold: Yuan,
-) -> Result<Option<Concern>> {
+) -> Result<Option<ApprovalReason>> {
     let maker = client.on_behalf_of(&item.maker_name());
     if let Some(Call::AcceptRelation(payload)) = item.steps[0].message().call {
-        return Ok(maker.relation(payload.relation).await?.value.direct.map(|_| Concern::DirectAid));
+        return Ok(maker.relation(payload.relation).await?.value.direct.map(|_| ApprovalReason::DirectAid));
     }
     let Some(gift) = gift_of(item) else { return Ok(None) };
     let parties = item.persons();
     for person in &parties {
         let earlier = recent_items(client, &maker, store, person).await?;
         let concern = match gift {
-            Gift::Account => Some(Concern::DirectAid),
+            Gift::Account => Some(ApprovalReason::DirectAid),
             Gift::Quota(fen) => {
                 let given = |item| if let Some(Gift::Quota(fen)) = gift_of(item) { fen } else { 0 };
                 let sum = earlier.iter().map(given).fold(fen, u64::saturating_add);
-                (sum > threshold.fen()).then(|| Concern::LargeGift {
+                (sum > threshold.fen()).then(|| ApprovalReason::LargeGift {
                     person: person.clone(),
-                    sum: wire::format_fen(sum.into()),
+                    sum: wire::format_signed_yuan(sum.into()),
                     threshold: threshold.to_string(),
                 })
             }
@@ -69,7 +69,7 @@ pub async fn concern(
                 let married = earlier.iter().filter(|other| gift_of(other) == Some(Gift::Marriage));
                 let mut spouses: Vec<String> = married.flat_map(Item::persons).collect();
                 spouses.extend(married_couples(&maker, person).await?);
-                spouses.iter().any(|spouse| !parties.contains(spouse)).then_some(Concern::SecondSpouse)
+                spouses.iter().any(|spouse| !parties.contains(spouse)).then_some(ApprovalReason::SecondSpouse)
             }
         };
         if concern.is_some() {

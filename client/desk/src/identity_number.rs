@@ -65,7 +65,7 @@ fn illegible(fault: DocumentFault) -> Error {
 }
 
 /// Refuses a text that has the number of an identity card in it.
-pub fn refuse_in(text: &str) -> Result<()> {
+pub fn refuse_in_text(text: &str) -> Result<()> {
     if !has_card_number(text) {
         return Ok(());
     }
@@ -79,7 +79,7 @@ pub fn refuse_in_fields(value: &Value, path: &str) -> Result<()> {
             refuse_in_fields(value, format!("{path}.{name}").trim_start_matches('.'))
         }),
         Value::Array(values) => values.iter().try_for_each(|value| refuse_in_fields(value, path)),
-        Value::String(text) => refuse_in(text).map_err(|error| error.at(path)),
+        Value::String(text) => refuse_in_text(text).map_err(|error| error.at(path)),
         _ => Ok(()),
     }
 }
@@ -124,11 +124,11 @@ fn has_spaced_card(stretch: &str) -> bool {
 fn is_card(number: &str) -> bool {
     [CARD_LENGTH, OLD_CARD_LENGTH].contains(&number.len())
         && IdentityDocument::parse("", number, OddNumbers::Refuse).is_ok()
-        && has_place(number)
+        && has_region_code(number)
 }
 
 /// True if a number begins with a province, or with Taiwan, Hong Kong or Macao.
-fn has_place(number: &str) -> bool {
+fn has_region_code(number: &str) -> bool {
     let code = &number[..2];
     wire::province_from_proto("", code).is_ok() || ["71", "81", "82", "83"].contains(&code)
 }

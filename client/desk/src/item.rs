@@ -72,7 +72,7 @@ pub enum Outdated {
 /// The reason why work that one clerk may usually finish needs a second person.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "snake_case")]
-pub enum Concern {
+pub enum ApprovalReason {
     /// With it, the quotas of a person within 30 days are above the threshold. Amounts are in yuan.
     LargeGift {
         person: String,
@@ -167,7 +167,7 @@ pub struct Item {
     #[serde(default)]
     pub same_references: BTreeMap<String, String>,
     #[serde(default)]
-    pub concern: Option<Concern>,
+    pub concern: Option<ApprovalReason>,
     /// The details of relations and payments that its slip prints, by their ids. None in an item of 0.6.0 or
     /// before.
     #[serde(default)]
@@ -408,7 +408,7 @@ impl Item {
     /// The yuan that its steps recover, as far as the ledger has said so.
     fn recovered(&self) -> Option<String> {
         let amounts = self.steps.iter().filter_map(Step::recovered).filter_map(spreadsheet::yuan::parse);
-        amounts.reduce(|sum, fen| sum + fen).map(wire::format_fen)
+        amounts.reduce(|sum, fen| sum + fen).map(wire::format_signed_yuan)
     }
 
     /// The item as a person's page gets it.

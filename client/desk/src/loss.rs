@@ -116,7 +116,7 @@ impl Loss {
         for id in lost {
             let successor = match successors.get(&id) {
                 Some(successor) => Some(successor.clone()),
-                None => self.relation_again(client, item, &id).await?,
+                None => self.find_recreated_relation(client, item, &id).await?,
             };
             let Some(successor) = successor else { continue };
             let fields = item.steps.iter_mut().filter_map(|step| step.transaction.as_object_mut());
@@ -135,7 +135,12 @@ impl Loss {
         Ok(())
     }
 
-    async fn relation_again(&self, client: &Client, item: &Item, id: &str) -> Result<Option<String>> {
+    async fn find_recreated_relation(
+        &self,
+        client: &Client,
+        item: &Item,
+        id: &str,
+    ) -> Result<Option<String>> {
         let record = item.particulars.as_ref().and_then(|particulars| particulars.get(id));
         let party = |role: &str| record.and_then(|record| record[role].as_str());
         let Some((donor, beneficiary)) = party("donor").zip(party("beneficiary")) else { return Ok(None) };
@@ -183,7 +188,7 @@ pub fn successors(item: &Item) -> impl Iterator<Item = (String, String)> {
 
 /// How the next step of a lost item would end now, compared with the first time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Prospect {
+pub enum ResendOutcome {
     Same,
     /// It would be refused, or would return quota that a lost bill has spent. That may change once others
     /// have resent their lost transactions.
@@ -193,11 +198,15 @@ pub enum Prospect {
 }
 
 /// Makes a dry run of the next step of a lost item.
-pub async fn prospect(client: &Client, item: &Item) -> Result<Prospect> {
-    let Some(step) = item.steps.iter().find(|step| step.result.is_none()) else { return Ok(Prospect::Same) };
+pub async fn prospect(client: &Client, item: &Item) -> Result<ResendOutcome> {
+    let Some(step) = item.steps.iter().find(|step| step.result.is_none()) else {
+        return Ok(ResendOutcome::Same);
+    };
     let fresh = crate::item::Step { request_id: None, ..step.clone() };
     let forecast = match client.on_behalf_of(&item.sender()).forecast(&fresh.prepared()).await {
-        Err(client::Error::Rejected { .. } | client::Error::Malformed { .. }) => return Ok(Prospect::Early),
+        Err(client::Error::Rejected { .. } | client::Error::Malformed { .. }) => {
+            return Ok(ResendOutcome::Early);
+        }
         forecast => results::to_json(&results::to_proto(forecast?.value)),
     };
     // A result that was found by a search has no events.
@@ -208,11 +217,11 @@ pub async fn prospect(client: &Client, item: &Item) -> Result<Prospect> {
         sum(result, "/relation_released/returned") + sum(result, "/relation_released/retained/amount")
     };
     Ok(if is_refusal(&forecast) || returned(&forecast) > returned(first) {
-        Prospect::Early
+        ResendOutcome::Early
     } else if sum(&forecast, "/settled/cash") != sum(first, "/settled/cash") {
-        Prospect::OtherCash
+        ResendOutcome::OtherCash
     } else {
-        Prospect::Same
+        ResendOutcome::Same
     })
 }
 

@@ -65,7 +65,7 @@ fn service_gauges(desk: &Desk, ledger_is_up: bool) -> Vec<GaugeReading> {
         gauge("staff", "Members of staff in the settings", credentials.staff.len() as f64),
         gauge("last_reload_successful", "0 while the last reload has been refused", is_current.into()),
         gauge("certificate_expiry_timestamp_seconds", "The end of tls_cert_file", expires),
-        monitor::ledger_certificate(desk.client.certificate_expiry()),
+        monitor::certificate_expiry_gauge(desk.client.certificate_expiry()),
     ]
 }
 

@@ -54,8 +54,8 @@ async fn read_record(client: &Client, record: Record, first: &Step) -> Result<Op
                 }
                 let if_funded =
                     fen(&relation.unused) + waiting + fen(made["amount"].as_str().unwrap_or_default());
-                particulars["waiting"] = wire::format_fen(waiting).into();
-                particulars["unused_if_funded"] = wire::format_fen(if_funded).into();
+                particulars["waiting"] = wire::format_signed_yuan(waiting).into();
+                particulars["unused_if_funded"] = wire::format_signed_yuan(if_funded).into();
             }
             Some((id, particulars))
         }

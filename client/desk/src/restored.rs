@@ -33,7 +33,8 @@ pub async fn finished(client: &Client, item: &Item) -> Result<Option<Item>> {
                 continue;
             };
             let bare = pb::Transaction { caller: sent.caller, call: sent.call, ..Default::default() };
-            let Some(place) = places.get(&JsonCodec::of("Transaction").write_short(&bare).to_string()) else {
+            let Some(place) = places.get(&JsonCodec::of("Transaction").write_compact(&bare).to_string())
+            else {
                 continue;
             };
 

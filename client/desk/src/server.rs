@@ -78,7 +78,7 @@ impl Desk {
                 );
             }
             let permit = self.connections.clone().acquire_owned().await;
-            let connection = self.clone().converse(accepted, router.clone(), shutdown.watcher());
+            let connection = self.clone().serve_tls_connection(accepted, router.clone(), shutdown.watcher());
             tokio::spawn(async move {
                 connection.await;
                 drop(permit);
@@ -87,7 +87,7 @@ impl Desk {
     }
 
     /// Serves one connection.
-    async fn converse(self: Arc<Self>, accepted: Accepted, router: Router, watcher: Watcher) {
+    async fn serve_tls_connection(self: Arc<Self>, accepted: Accepted, router: Router, watcher: Watcher) {
         let address = accepted.address;
         let certificate = self.credentials().certificate.clone();
         let stream = match accepted.handshake(HANDSHAKE_TIMEOUT, |stream| certificate.accept(stream)).await {

@@ -94,13 +94,13 @@ struct Written {
     max_connections: Option<Spanned<u32>>,
     approve_gifts_above: Option<Spanned<String>>,
     certificates: Option<AuthorityFiles>,
-    proxy: Option<WrittenProxy>,
+    proxy: Option<RawProxy>,
     #[serde(default)]
     monitor: MonitorSettings,
     #[serde(default)]
     log: LogSettings,
     #[serde(default)]
-    staff: BTreeMap<Spanned<String>, WrittenClerk>,
+    staff: BTreeMap<Spanned<String>, RawClerk>,
 }
 
 #[derive(Deserialize)]
@@ -108,7 +108,7 @@ struct ItemName(#[serde(with = "crate::item::as_text")] ItemId);
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct WrittenProxy {
+struct RawProxy {
     ca_file: PathBuf,
     crl_file: Option<PathBuf>,
     common_name: String,
@@ -117,7 +117,7 @@ struct WrittenProxy {
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct WrittenClerk {
+struct RawClerk {
     name: Option<String>,
     office: Spanned<String>,
     role: Spanned<toml::Value>,
@@ -239,8 +239,8 @@ impl Checker {
         }
     }
 
-    fn proxy(&self, written: WrittenProxy) -> Result<ProxySettings, CliError> {
-        let WrittenProxy { ca_file, crl_file, common_name, user_header } = written;
+    fn proxy(&self, written: RawProxy) -> Result<ProxySettings, CliError> {
+        let RawProxy { ca_file, crl_file, common_name, user_header } = written;
         let user_header = match user_header {
             None => DEFAULT_USER_HEADER,
             Some(name) => HeaderName::try_from(name.get_ref())
@@ -252,7 +252,7 @@ impl Checker {
     fn staff(
         &self,
         desk: Office,
-        written: BTreeMap<Spanned<String>, WrittenClerk>,
+        written: BTreeMap<Spanned<String>, RawClerk>,
     ) -> Result<BTreeMap<String, Clerk>, CliError> {
         let mut staff = BTreeMap::new();
         let mut logins_by_common_name = BTreeMap::new();
@@ -267,7 +267,7 @@ impl Checker {
         Ok(staff)
     }
 
-    fn clerk(&self, desk: Office, login: &Spanned<String>, written: WrittenClerk) -> Result<Clerk, CliError> {
+    fn clerk(&self, desk: Office, login: &Spanned<String>, written: RawClerk) -> Result<Clerk, CliError> {
         if !is_login(login.get_ref()) {
             let what = tr!(
                 "a login has at most 32 letters, digits, dots, hyphens and underscores, and is no identity number"

@@ -12,7 +12,7 @@ use statement::Report;
 use statement::check::CheckItem;
 use statement::data::Owner;
 use statement::payees::Payees;
-use statement::read::{self, BuildError, OpenMonth};
+use statement::read::{self, BuildError, OpenMonthPolicy};
 use std::collections::VecDeque;
 use std::fs::File;
 use std::io;
@@ -27,7 +27,7 @@ const MAX_KEPT_MONTHS: usize = 100;
 /// A cache of the payees of closed months, because reading them takes a scan. The period is part of the key,
 /// because a month may be closed again after a restore.
 #[derive(Default)]
-pub struct KnownPayees(Mutex<VecDeque<(Owner, proto::v1::Period, Payees)>>);
+pub struct PayeeCache(Mutex<VecDeque<(Owner, proto::v1::Period, Payees)>>);
 
 /// The files that can be downloaded.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -47,7 +47,7 @@ pub struct Job {
     pub kind: Kind,
 }
 
-impl KnownPayees {
+impl PayeeCache {
     /// The payees of a closed month, with what has happened to them until now.
     pub async fn read(
         &self,
@@ -68,7 +68,7 @@ impl KnownPayees {
             kept.truncate(MAX_KEPT_MONTHS);
             payees
         };
-        read::bring_up_to_date(client, month, owner, &mut payees)
+        read::add_later_events(client, month, owner, &mut payees)
             .await
             .map_err(|error| refusal(month, error))?;
         Ok(payees)
@@ -91,14 +91,16 @@ impl Job {
     /// Blocks until the file is written, and returns its name. The whole statement is checked also for the payment order,
     /// which moves money.
     pub fn write(&self, dir: &Path) -> Result<String> {
-        let building = read::build(&self.client, self.month, self.owner, OpenMonth::Refuse, dir);
+        let building = read::build(&self.client, self.month, self.owner, OpenMonthPolicy::Refuse, dir);
         let (data, report) =
             Handle::current().block_on(building).map_err(|error| refusal(self.month, error))?;
         require_agreement(&report)?;
         let stem = data.file_stem();
         Ok(match self.kind {
             Kind::Workbook => format!("{stem}.xlsx"),
-            Kind::Order => statement::write_order(&data, dir).map_err(|error| unwritten(error.summary()))?,
+            Kind::Order => {
+                statement::write_payment_order(&data, dir).map_err(|error| unwritten(error.summary()))?
+            }
             Kind::Archive => write_archive(dir, &stem, &report).map_err(unwritten)?,
         })
     }

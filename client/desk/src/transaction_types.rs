@@ -1,7 +1,7 @@
 //! The transaction types that the desk offers: who prepares each one, whether it needs a second person, and
 //! what it is about.
 
-use crate::basis::{Line, LineUse, Record};
+use crate::basis::{Line, LineAction, Record};
 use crate::catalogue;
 use crate::staff::Role;
 use crate::versions::Setting;
@@ -12,7 +12,7 @@ use proto::v1::{self as pb};
 use wire::json::JsonCodec;
 
 /// A supervisor who finds abuse may prepare its suspension and recovery, too.
-const AGAINST_ABUSE: &[Role] = &[Role::Counter, Role::Finance, Role::Approver];
+const ENFORCEMENT_ROLES: &[Role] = &[Role::Counter, Role::Finance, Role::Approver];
 
 /// The desk's rule for one transaction.
 pub struct Rule {
@@ -61,58 +61,72 @@ impl Rule {
         let ids = |old, new: Option<&String>| [old].into_iter().chain(new).map(person).collect::<Vec<_>>();
         Some(match call {
             Call::ProposeRelation(payload) => {
-                at_once("propose", [person(&payload.donor), person(&payload.beneficiary)])
+                without_approval("propose", [person(&payload.donor), person(&payload.beneficiary)])
             }
             Call::EnrolAndPropose(payload) => {
-                at_once("propose", [person(&payload.donor), person(&payload.beneficiary)])
+                without_approval("propose", [person(&payload.donor), person(&payload.beneficiary)])
             }
-            Call::AcceptRelation(payload) => at_once("accept_relation", [relation(&payload.relation)]),
-            Call::DeclineRelation(payload) => at_once("decline_relation", [relation(&payload.relation)]),
-            Call::AcceptOffer(payload) => at_once("accept_offer", [Record::Offer(payload.offer.clone())]),
-            Call::ActivateWallet(payload) => at_once("activate_wallet", [person(&payload.person)]),
-            Call::DeactivateWallet(payload) => at_once("deactivate_wallet", [person(&payload.person)]),
-            Call::SetQuota(payload) => at_once("set_quota", [quota(&payload.relation)]),
-            Call::ReleaseRelation(payload) => at_once("release_relation", [unused_quota(&payload.relation)]),
-            Call::PayPremium(payload) => at_once(
+            Call::AcceptRelation(payload) => {
+                without_approval("accept_relation", [relation(&payload.relation)])
+            }
+            Call::DeclineRelation(payload) => {
+                without_approval("decline_relation", [relation(&payload.relation)])
+            }
+            Call::AcceptOffer(payload) => {
+                without_approval("accept_offer", [Record::Offer(payload.offer.clone())])
+            }
+            Call::ActivateWallet(payload) => without_approval("activate_wallet", [person(&payload.person)]),
+            Call::DeactivateWallet(payload) => {
+                without_approval("deactivate_wallet", [person(&payload.person)])
+            }
+            Call::SetQuota(payload) => without_approval("set_quota", [quota(&payload.relation)]),
+            Call::ReleaseRelation(payload) => {
+                without_approval("release_relation", [unused_quota(&payload.relation)])
+            }
+            Call::PayPremium(payload) => without_approval(
                 &format!("pay_premium {} {}", payload.premium, payload.year),
                 [person(&payload.beneficiary)],
             ),
 
             // Without an amount, it takes whatever is unused.
             Call::RecallImport(payload) if payload.amount.is_none() => {
-                four_eyes("recall_import", [unused_quota(&payload.relation)])
+                with_approval("recall_import", [unused_quota(&payload.relation)])
             }
-            Call::RecallImport(payload) => four_eyes("recall_import", [quota(&payload.relation)]),
-            Call::RegisterDeath(payload) => four_eyes("register_death", [person(&payload.person)]),
-            Call::DateDeath(payload) => four_eyes("date_death", [person(&payload.person)]),
+            Call::RecallImport(payload) => with_approval("recall_import", [quota(&payload.relation)]),
+            Call::RegisterDeath(payload) => with_approval("register_death", [person(&payload.person)]),
+            Call::DateDeath(payload) => with_approval("date_death", [person(&payload.person)]),
             Call::RevokeDeath(payload) => Rule {
                 caller: Caller::ProvinceOfMaker,
-                ..four_eyes("revoke_death", [person(&payload.person)])
+                ..with_approval("revoke_death", [person(&payload.person)])
             },
-            Call::ReplaceId(payload) => four_eyes("replace_id", ids(&payload.person, Some(&payload.new_id))),
-            Call::FreeId(payload) => four_eyes("free_id", ids(&payload.id, payload.new_id.as_ref())),
-            Call::UndoJoin(payload) => four_eyes("undo_join", [person(&payload.person)]),
+            Call::ReplaceId(payload) => {
+                with_approval("replace_id", ids(&payload.person, Some(&payload.new_id)))
+            }
+            Call::FreeId(payload) => with_approval("free_id", ids(&payload.id, payload.new_id.as_ref())),
+            Call::UndoJoin(payload) => with_approval("undo_join", [person(&payload.person)]),
 
             Call::Suspend(payload) => suspension("suspend", payload.party.as_ref()),
             Call::LiftSuspension(payload) => suspension("lift_suspension", payload.party.as_ref()),
             Call::Recover(payload) => Rule {
-                roles: AGAINST_ABUSE,
-                ..four_eyes("recover", [Record::Payment(payload.payment.clone())])
+                roles: ENFORCEMENT_ROLES,
+                ..with_approval("recover", [Record::Payment(payload.payment.clone())])
             },
             Call::WithdrawRecovery(payload) => Rule {
-                roles: AGAINST_ABUSE,
-                ..four_eyes("withdraw_recovery", [Record::Recovery(payload.recovery.clone())])
+                roles: ENFORCEMENT_ROLES,
+                ..with_approval("withdraw_recovery", [Record::Recovery(payload.recovery.clone())])
             },
 
             Call::ConfirmClearing(payload) => {
-                clearing("confirm_clearing", line_of!(payload), LineUse::Confirm)
+                clearing("confirm_clearing", line_of!(payload), LineAction::Confirm)
             }
             Call::DisputeClearing(payload) => {
-                clearing("dispute_clearing", line_of!(payload), LineUse::Dispute)
+                clearing("dispute_clearing", line_of!(payload), LineAction::Dispute)
             }
-            Call::PayClearing(payload) => clearing("pay_clearing", line_of!(payload), LineUse::Pay),
-            Call::RecallClearing(payload) => clearing("recall_clearing", line_of!(payload), LineUse::Recall),
-            Call::ConfirmRecall(payload) => clearing("confirm_recall", line_of!(payload), LineUse::Recall),
+            Call::PayClearing(payload) => clearing("pay_clearing", line_of!(payload), LineAction::Pay),
+            Call::RecallClearing(payload) => {
+                clearing("recall_clearing", line_of!(payload), LineAction::Recall)
+            }
+            Call::ConfirmRecall(payload) => clearing("confirm_recall", line_of!(payload), LineAction::Recall),
             Call::ClosePeriod(payload) => close_period(&payload.month),
             _ => return general(call),
         })
@@ -136,7 +150,7 @@ impl Rule {
 }
 
 /// Work that the counter finishes alone. Its subject is all its records.
-fn at_once(action: &str, records: impl Into<Vec<Record>>) -> Rule {
+fn without_approval(action: &str, records: impl Into<Vec<Record>>) -> Rule {
     let rests_on = records.into();
     let subject =
         rests_on.iter().fold(action.to_owned(), |subject, record| format!("{subject} {}", record.id()));
@@ -151,9 +165,9 @@ fn at_once(action: &str, records: impl Into<Vec<Record>>) -> Rule {
 }
 
 /// Work of the counter that a second person approves. Its subject is the first record, which it changes.
-fn four_eyes(action: &str, records: impl Into<Vec<Record>>) -> Rule {
+fn with_approval(action: &str, records: impl Into<Vec<Record>>) -> Rule {
     let rests_on = records.into();
-    let changed = at_once(action, &rests_on[..1]);
+    let changed = without_approval(action, &rests_on[..1]);
     Rule { needs_approval: true, rests_on, ..changed }
 }
 
@@ -164,14 +178,14 @@ fn suspension(action: &str, party: Option<&pb::Party>) -> Rule {
         // A placeholder: the validation of the fields reports the missing party.
         None => Record::Person(String::new()),
     };
-    Rule { roles: AGAINST_ABUSE, caller: Caller::Supervisor, ..four_eyes(action, [record]) }
+    Rule { roles: ENFORCEMENT_ROLES, caller: Caller::Supervisor, ..with_approval(action, [record]) }
 }
 
 /// The rule for a transaction type of the generic form. Its dry run shows whether the maker's office may send
 /// it.
 fn general(call: &Call) -> Option<Rule> {
     let message = pb::Transaction { call: Some(call.clone()), ..Default::default() };
-    let json = JsonCodec::of("Transaction").write_short(&message);
+    let json = JsonCodec::of("Transaction").write_compact(&message);
     let (transaction_type, fields) = json.as_object()?.iter().next()?;
     let setting = Setting::of(transaction_type, fields);
     let rests_on = [
@@ -189,9 +203,9 @@ fn general(call: &Call) -> Option<Rule> {
     })
 }
 
-fn clearing(action: &str, line: Line, purpose: LineUse) -> Rule {
+fn clearing(action: &str, line: Line, purpose: LineAction) -> Rule {
     let month = Some(line.month.clone());
-    let rule = four_eyes(action, [Record::Line(line, purpose)]);
+    let rule = with_approval(action, [Record::Line(line, purpose)]);
     Rule { roles: &[Role::Finance], caller: Caller::Province, month, ..rule }
 }
 

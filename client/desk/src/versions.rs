@@ -126,7 +126,7 @@ impl Setting {
 }
 
 /// True if `present` has a version that is in neither `seen` nor `own`, so somebody else has set it.
-pub(crate) fn has_others(present: &[Value], seen: &[Value], own: &[Value]) -> bool {
+pub(crate) fn has_foreign_version(present: &[Value], seen: &[Value], own: &[Value]) -> bool {
     let [seen, own] = [seen, own].map(by_date);
     by_date(present).into_iter().any(|(date, version)| {
         let mut known = seen.get(&date).into_iter().chain(own.get(&date));
@@ -201,6 +201,9 @@ mod tests {
         assert_eq!(carried, expected.each_ref().map(|version| with_keys(version, &february)));
 
         let present = [&versions[..], &expected[..1]].concat();
-        assert!(!has_others(&present, &versions, &carried) && has_others(&present, &versions, &[]));
+        assert!(
+            !has_foreign_version(&present, &versions, &carried)
+                && has_foreign_version(&present, &versions, &[])
+        );
     }
 }

@@ -6,7 +6,7 @@ use crate::cards::Cards;
 use crate::delivery::Delivery;
 use crate::draft::{self, Typed};
 use crate::error::{Error, Result};
-use crate::item::{Action, Check, Concern, Item, ItemId, Outdated, State, search_key};
+use crate::item::{Action, ApprovalReason, Check, Item, ItemId, Outdated, State, search_key};
 use crate::settings::Settings;
 use crate::staff::{Clerk, Role, staff_name};
 use crate::store::{Search, Store, Updated};
@@ -59,7 +59,7 @@ pub struct Command {
 /// The result of checking an item just before it is sent or goes to an approver.
 enum Review {
     Outdated(Outdated),
-    Current { changed_steps: Vec<usize>, concern: Option<Concern> },
+    Current { changed_steps: Vec<usize>, concern: Option<ApprovalReason> },
 }
 
 impl Workflow {
@@ -97,7 +97,7 @@ impl Workflow {
         self.store.insert(item).await
     }
 
-    async fn concern(&self, item: &Item) -> Result<Option<Concern>> {
+    async fn concern(&self, item: &Item) -> Result<Option<ApprovalReason>> {
         if item.needs_approval || item.is_dry_run_refused() {
             return Ok(item.concern.clone());
         }
@@ -339,7 +339,7 @@ impl Workflow {
         loop {
             for item in self.store.open_items() {
                 if !unchecked.iter().any(|other| other.id == item.id) || item.is_being_sent() {
-                    _ = self.look_after(&item).await;
+                    _ = self.expire_or_resume(&item).await;
                 }
             }
             while let Some(item) = unchecked.last()
@@ -356,7 +356,7 @@ impl Workflow {
         }
     }
 
-    async fn look_after(self: &Arc<Self>, item: &Item) -> Result<()> {
+    async fn expire_or_resume(self: &Arc<Self>, item: &Item) -> Result<()> {
         if item.is_too_old() {
             let updated =
                 self.store.update(item.id, Item::is_too_old, |item| item.outdate(Outdated::Age)).await?;

@@ -5,7 +5,7 @@ use crate::clock;
 use crate::error::GatewayError;
 use crate::fields::Fields;
 use crate::ledger::LedgerClient;
-use crate::payment::{fen, has_confirmed_cancellation, is_returned};
+use crate::payment::{fen, has_confirmed_cancellation, is_returned_by_institution};
 use client::v1::{Payment, ReconcileRow};
 use futures::{Stream, StreamExt, TryStreamExt, future, stream};
 use std::collections::BTreeMap;
@@ -111,7 +111,7 @@ impl Cancellations {
 /// refund the payment. An agency's recovery cancels no settlement.
 pub fn is_settlement_cancelled(payment: &Payment) -> bool {
     let is_unanswered = payment.cancellations.iter().any(|cancellation| cancellation.unanswered > 0);
-    has_confirmed_cancellation(payment) || is_returned(payment) && !is_unanswered
+    has_confirmed_cancellation(payment) || is_returned_by_institution(payment) && !is_unanswered
 }
 
 /// Returns the rows for the period between the two fields `days` of `data`, filtered by its `insutype` and

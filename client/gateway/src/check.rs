@@ -71,7 +71,7 @@ impl Gateway {
         let by_province: BTreeMap<_, _> =
             settings.institution.keys().filter_map(|code| Some((ids::province(code)?, code))).collect();
         for institution in by_province.values() {
-            match LedgerClient::new(&client, institution).try_to_act().await {
+            match LedgerClient::new(&client, institution).probe_permission().await {
                 Err(error) if error.is(Reason::CallerNotYours) => return Err(not_served(institution)),
                 Err(GatewayError::Refused { text, .. }) => return Err(not_served(institution).because(text)),
                 result => result.map_err(|_| unanswered())?,

@@ -7,7 +7,7 @@ use crate::content::Content;
 use crate::error::GatewayError;
 use crate::fields::Fields;
 use crate::front::Front;
-use crate::incidents::{Incident, report, report_foreign, report_unread_transaction};
+use crate::incidents::{Incident, report, report_non_national, report_unread_transaction};
 use crate::members::{Members, Sender};
 use crate::message::{self, Charset, Output, Quirks, Request};
 use crate::monitor::Monitor;
@@ -236,9 +236,9 @@ impl Gateway {
         if !matches!(read, Some(Ok(_)))
             && let Platform::Front { upstream, .. } = &self.platform
             && !message::is_national(&body.decoded)
-            && credentials.members.admits_foreign(&head.headers, &body.encoded, received)
+            && credentials.members.admits_non_national(&head.headers, &body.encoded, received)
         {
-            return self.pass_foreign(upstream, head, body, peer).await;
+            return self.forward_non_national(upstream, head, body, peer).await;
         }
         let mut request = match read.unwrap_or_else(|| Request::decode(&body.decoded)) {
             Ok(request) => request,
@@ -259,15 +259,15 @@ impl Gateway {
     }
 
     /// Forwards a request that is not a message of the national interface, and returns its answer unchanged.
-    async fn pass_foreign(
+    async fn forward_non_national(
         &self,
         upstream: &Upstream,
         head: &Parts,
         body: Content,
         peer: Option<IpAddr>,
     ) -> Response {
-        let is_reported = report_foreign(head.uri.query(), &body.decoded, peer);
-        self.monitor.count_foreign();
+        let is_reported = report_non_national(head.uri.query(), &body.decoded, peer);
+        self.monitor.count_non_national();
         match upstream.forward(head, body.encoded, Charset::Utf8).await {
             Ok(answer) => {
                 if !is_reported && answer.is_national_result() {

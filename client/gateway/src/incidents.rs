@@ -91,7 +91,7 @@ pub(crate) fn report(kind: Incident, request: &Request, message: &'static str, c
 
 /// Reports a request that is not a message of the national interface, but may be about money. Returns true if
 /// it was reported.
-pub(crate) fn report_foreign(query: Option<&str>, body: &[u8], peer: Option<IpAddr>) -> bool {
+pub(crate) fn report_non_national(query: Option<&str>, body: &[u8], peer: Option<IpAddr>) -> bool {
     let has = |name| mentions(body, name) || query.is_some_and(|query| mentions(query.as_bytes(), name));
     if has("fsUploadIn") {
         report_by_peer(Incident::BooksUncertain, peer, "a file passes in a form, so its rows keep their aid");

@@ -5,7 +5,7 @@ use crate::error::{GatewayError, into_success, is_unknown_query};
 use crate::ids::{self, MessageHash};
 use crate::lost_days::LostDays;
 use crate::message::{MoneyTransaction, SETTLEMENTS};
-use crate::payment::{Parts, fen, is_cancelled, is_outstanding, is_recovered, is_returned};
+use crate::payment::{Parts, fen, is_cancelled, is_outstanding, is_recovered, is_returned_by_institution};
 use crate::{clock, trace};
 use client::v1::{
     Original, Payment, ReconcileRow, ReportLostBill, ReportSums, ReviseBill, Settle, TrackCancellation,
@@ -186,7 +186,7 @@ impl LedgerClient {
     }
 
     /// The request id of a message whose own time the ledger refuses, because ledger time was set back since.
-    pub fn present_request(&self, infno: &str, msgid: &str) -> RequestId {
+    pub fn request_at_current_time(&self, infno: &str, msgid: &str) -> RequestId {
         ids::request(&self.hash(infno, msgid), clock::now())
     }
 
@@ -249,7 +249,9 @@ impl LedgerClient {
         };
         let mut found = self.find(&reference).await?.into_iter();
         found
-            .find(|payment| (!is_returned(payment) || is_cancelled(payment)) && share.is_paid_by(payment))
+            .find(|payment| {
+                (!is_returned_by_institution(payment) || is_cancelled(payment)) && share.is_paid_by(payment)
+            })
             .ok_or(refusal)
     }
 
@@ -311,7 +313,7 @@ impl LedgerClient {
 
     /// A person's recent outstanding payment of a bill under another institution's code, if the gateway may
     /// read it.
-    pub async fn foreign_payment(&self, person: &str, bill: &str) -> Option<Payment> {
+    pub async fn other_institution_payment(&self, person: &str, bill: &str) -> Option<Payment> {
         let payments = self.payments_of_bill(person, bill).await.ok()?;
         payments
             .into_iter()
@@ -341,18 +343,22 @@ impl LedgerClient {
     /// A lost bill may have been re-entered from a file that has dropped the leading zeros of its number.
     /// Such a payment counts for this bill.
     pub async fn bill(&self, bill: &str) -> Result<BillRecord, GatewayError> {
-        let mut record = self.bill_as_named(bill).await?;
+        let mut record = self.bill_by_exact_number(bill).await?;
         let short = bill.trim_start_matches('0');
         if record.may_be_lost && short != bill {
-            let entered =
-                self.bill_as_named(short).await?.payments.into_iter().filter(|payment| payment.bill == short);
+            let entered = self
+                .bill_by_exact_number(short)
+                .await?
+                .payments
+                .into_iter()
+                .filter(|payment| payment.bill == short);
             record.payments.extend(entered.map(|payment| Payment { bill: bill.to_owned(), ..payment }));
             record.may_be_lost = record.payments.is_empty();
         }
         Ok(record)
     }
 
-    async fn bill_as_named(&self, bill: &str) -> Result<BillRecord, GatewayError> {
+    async fn bill_by_exact_number(&self, bill: &str) -> Result<BillRecord, GatewayError> {
         let found = match self.reader().find_bill(&self.institution, bill).await {
             // The ledger does not know the institution, or has none with such a code.
             Err(client::Error::Absent { .. } | client::Error::Malformed { .. }) => {
@@ -368,14 +374,14 @@ impl LedgerClient {
     }
 
     /// Fails unless the nodes take a dry run of the institution from the gateway's certificate.
-    pub async fn try_to_act(&self) -> Result<(), GatewayError> {
+    pub async fn probe_permission(&self) -> Result<(), GatewayError> {
         Ok(self.reader().reverse(RequestId::fresh()).forecast().await.map(drop)?)
     }
 
     /// Fails unless the gateway's certificate acts for the institution. The ledger hides the payments of others, so only
     /// then does "not found" mean that there was no aid.
     pub async fn check_access(&self) -> Result<(), GatewayError> {
-        match self.try_to_act().await {
+        match self.probe_permission().await {
             Err(error) if error.is_unreachable() => Err(error),
             Err(error) if error.is(Reason::CallerNotYours) => {
                 let found = self.reader().find_payment(&self.institution, "any").await;

@@ -46,7 +46,7 @@ impl LostDays {
 
     /// True if any of `days`, which are dates by the platform's clock, is a lost day.
     pub fn overlaps(&self, days: &[String]) -> bool {
-        let lost = clock::date(at_platform(self.lost_after))..=self.last();
+        let lost = clock::date(earliest_platform_time(self.lost_after))..=self.last();
         days.iter().any(|day| lost.contains(day))
     }
 }
@@ -58,6 +58,6 @@ pub fn times(restore: &Restore) -> [SystemTime; 2] {
 }
 
 /// The earliest time that a platform's clock may show when the ledger's clock shows `time`.
-pub fn at_platform(time: SystemTime) -> SystemTime {
+pub fn earliest_platform_time(time: SystemTime) -> SystemTime {
     time.max(UNIX_EPOCH + CLOCK_MARGIN) - CLOCK_MARGIN
 }

@@ -41,7 +41,7 @@ impl Members {
 
     /// True if a request may be forwarded that is not a message of the national interface, and so names no
     /// institution.
-    pub fn admits_foreign(&self, headers: &HeaderMap, body: &[u8], now: SystemTime) -> bool {
+    pub fn admits_non_national(&self, headers: &HeaderMap, body: &[u8], now: SystemTime) -> bool {
         let may_be_sender = |member: &Member| {
             member.signing.as_ref().is_none_or(|Signing { family, key }| {
                 family.key(headers) == Some(key.id.as_str()) && family.check(&key.secret, headers, body, now)

@@ -107,7 +107,7 @@ impl Monitor {
     }
 
     /// Counts a request that passes although it is no message of the national interface.
-    pub fn count_foreign(&self) {
+    pub fn count_non_national(&self) {
         self.requests.get_or_create(&[("kind", "foreign")]).inc();
     }
 

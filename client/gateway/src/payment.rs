@@ -61,7 +61,7 @@ pub fn is_recovered(payment: &Payment) -> bool {
 
 /// True if the institution has refunded all that it could. A payment that only recoveries have emptied does
 /// not count, because the till still has it.
-pub fn is_returned(payment: &Payment) -> bool {
+pub fn is_returned_by_institution(payment: &Payment) -> bool {
     let is_own_refund = |refund: &RefundRecord| {
         refund.file.is_none() && !refund.undone && refund.undoes.is_empty() && fen(&refund.amount) > 0
     };

@@ -13,7 +13,7 @@ const MAX_KNOWN_PERSONS: usize = 2_000_000;
 
 /// How long a cached `psn_no` is trusted. The platform may correct a wrong identity number, whose id then
 /// passes to its true owner.
-const KNOWN_FOR: Duration = Duration::from_secs(24 * 60 * 60);
+const PATIENT_CACHE_TTL: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// A patient, as the platform has named them.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -83,7 +83,7 @@ impl Persons {
         let known = self.known.read();
         known
             .get(psn_no)
-            .filter(|known| known.named_at.elapsed() < KNOWN_FOR)
+            .filter(|known| known.named_at.elapsed() < PATIENT_CACHE_TTL)
             .map(|known| known.patient.clone())
     }
 
@@ -132,9 +132,9 @@ mod tests {
         let wrong = identify("TEST-ID-0001");
         let corrected = identify("TEST-ID-0002");
         assert_ne!(corrected, wrong);
-        tokio::time::advance(KNOWN_FOR / 2).await;
+        tokio::time::advance(PATIENT_CACHE_TTL / 2).await;
         assert_eq!(identify("TEST****0002"), corrected);
-        tokio::time::advance(KNOWN_FOR / 2).await;
+        tokio::time::advance(PATIENT_CACHE_TTL / 2).await;
         assert_eq!(identify("TEST****0002"), None);
     }
 }

@@ -166,7 +166,7 @@ impl TillRow {
         let mut id = ledger.request(SETTLEMENT, &self.msgid);
         let mut forecast = ledger.forecast(id, &share).await;
         if forecast.as_ref().is_err_and(|error| error.is(Reason::RequestExpired)) {
-            id = ledger.present_request(SETTLEMENT, &self.msgid);
+            id = ledger.request_at_current_time(SETTLEMENT, &self.msgid);
             forecast = ledger.forecast(id, &share).await;
         }
         let parts = forecast?;
@@ -206,7 +206,7 @@ fn is_wrong_clock(error: &GatewayError) -> bool {
 }
 
 /// The aid that the relatives paid originally, before any refund, in fen.
-fn first_aid(payment: &Payment) -> i64 {
+fn original_aid(payment: &Payment) -> i64 {
     payment.legs.iter().map(|leg| fen(&leg.amount)).sum()
 }
 
@@ -218,7 +218,7 @@ fn recovered_aid(payment: &Payment) -> i64 {
 
 /// The ledger's aid in the till's books, by the rows of a bill. Its settlement may be from before the file.
 fn aid_at_till(rows: &[&TillRow], payment: Option<&Payment>) -> i64 {
-    let paid = payment.map(first_aid);
+    let paid = payment.map(original_aid);
     let aid = |row: &&TillRow| row.aid.fen().cast_signed();
     if rows.iter().any(|row| row.is_void && row.cancels.is_none()) {
         return 0;
@@ -235,7 +235,7 @@ fn aid_at_till(rows: &[&TillRow], payment: Option<&Payment>) -> i64 {
 ///
 /// But a reversed cancellation comes right before the one that has replaced it. Otherwise the old refund
 /// would stay, and the hospital's sums would not find the new cancellation on its day.
-fn in_order_of_entry(rows: &[TillRow]) -> Vec<&TillRow> {
+fn sort_for_reentry(rows: &[TillRow]) -> Vec<&TillRow> {
     let mut ordered: Vec<&TillRow> = rows.iter().filter(|row| row.is_void && row.cancels.is_none()).collect();
     let mut reversed: Vec<&TillRow> =
         rows.iter().filter(|row| row.is_void && row.cancels.is_some()).collect();
@@ -283,7 +283,7 @@ pub async fn reenter(
 
     let mut report = Report::default();
     let mut reasons = BTreeMap::new();
-    let mut open: Vec<&TillRow> = if is_dry_run { Vec::new() } else { in_order_of_entry(&rows) };
+    let mut open: Vec<&TillRow> = if is_dry_run { Vec::new() } else { sort_for_reentry(&rows) };
     open.retain(|row| !doubts.contains_key(&row.bill()));
     // A later cancellation may free the quota that a refused bill has lacked.
     loop {

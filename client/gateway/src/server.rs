@@ -320,7 +320,7 @@ impl Server {
         let free = |permits: &Semaphore| permits.available_permits() as f64;
         let is_current = gateway.has_current_settings.load(Ordering::Relaxed);
 
-        let mut gauges = vec![monitor::ledger_certificate(gateway.client.certificate_expiry())];
+        let mut gauges = vec![monitor::certificate_expiry_gauge(gateway.client.certificate_expiry())];
         let mut gauge = |name, help, value| gauges.push(GaugeReading { name, help, value });
         gauge("ledger_up", "1 while the ledger answers with a quorum", f64::from(ledger));
         gauge("connections", "Open connections of hospitals", connections - free(&self.connections));
@@ -339,7 +339,7 @@ impl Server {
             gauge("person_key_foreign", "1 while the ledger has another key", f64::from(is_foreign));
             gauge("person_key_unchecked", "1 while the ledger has named no key", f64::from(is_unchecked));
             let help = "1 while the ledger keeps accounts that the platform pays from";
-            gauge("accounts_kept_twice", help, f64::from(front.may_spend_twice()));
+            gauge("accounts_kept_twice", help, f64::from(front.can_double_spend()));
         }
         if let Some(certificate) = &credentials.certificate {
             gauge(

@@ -17,9 +17,9 @@ const MAX_TYPE_LENGTH: usize = 6;
 /// The beginning of the numbers in the manual and in the sandbox, which no real document has.
 const MADE_UP_PREFIX: &str = "TEST-";
 /// The signs that programs show in place of hidden digits.
-const MASKS: [char; 7] = ['*', '#', '?', '×', '•', '●', '○'];
+const MASK_CHARS: [char; 7] = ['*', '#', '?', '×', '•', '●', '○'];
 /// Characters that indicate leftover table syntax or a wrong encoding.
-const STRAY_SIGNS: [char; 6] = [',', ';', '\'', '"', '`', '\u{fffd}'];
+const STRAY_CHARS: [char; 6] = [',', ';', '\'', '"', '`', '\u{fffd}'];
 
 /// The length of the number of an identity card (GB 11643).
 const CARD_LENGTH: usize = 18;
@@ -95,7 +95,7 @@ impl IdentityDocument {
     /// Parses a type (`psn_cert_type`) and a number. An empty type is the identity card.
     pub fn parse(kind: &str, number: &str, odd: OddNumbers) -> Result<IdentityDocument, DocumentFault> {
         let kind = parse_type(kind)?;
-        let number = visible_half_width(number).to_ascii_uppercase();
+        let number = strip_and_normalise(number).to_ascii_uppercase();
         check_legible(&kind, &number)?;
 
         let oddity = if !is_digits(&kind) {
@@ -146,7 +146,7 @@ pub fn half_width(letter: char) -> char {
     }
 }
 
-fn visible_half_width(text: &str) -> String {
+fn strip_and_normalise(text: &str) -> String {
     text.chars().filter(|letter| !is_blank(*letter)).map(half_width).collect()
 }
 
@@ -155,7 +155,7 @@ fn is_digits(text: &str) -> bool {
 }
 
 fn parse_type(text: &str) -> Result<String, DocumentFault> {
-    let text = visible_half_width(text);
+    let text = strip_and_normalise(text);
     if IDENTITY_CARD_NAMES.contains(&text.as_str()) {
         Ok(IDENTITY_CARD.to_owned())
     } else if is_digits(&text) && text.len() == 1 {
@@ -172,9 +172,9 @@ fn parse_type(text: &str) -> Result<String, DocumentFault> {
 fn check_legible(kind: &str, number: &str) -> Result<(), DocumentFault> {
     let is_made_up = number.starts_with(MADE_UP_PREFIX);
     let is_crossed_out = kind == IDENTITY_CARD && !is_made_up && number.contains("XXX");
-    if number.contains(MASKS) || is_crossed_out {
+    if number.contains(MASK_CHARS) || is_crossed_out {
         Err(DocumentFault::Masked)
-    } else if number.contains(STRAY_SIGNS) {
+    } else if number.contains(STRAY_CHARS) {
         Err(DocumentFault::StraySign)
     } else if !is_made_up && !number.contains(|letter: char| letter.is_ascii_digit()) {
         Err(DocumentFault::NoNumber)
@@ -210,7 +210,7 @@ fn check_card(number: &str) -> Result<(), DocumentFault> {
     if !parse_date(&birth).is_some_and(|date| BIRTH_YEARS.contains(&date.year())) {
         return Err(DocumentFault::BirthDate);
     }
-    if number.len() == CARD_LENGTH && !has_check_digit(number) {
+    if number.len() == CARD_LENGTH && !has_valid_check_digit(number) {
         return Err(DocumentFault::CheckDigit);
     }
     Ok(())
@@ -223,7 +223,7 @@ fn parse_date(digits: &str) -> Option<Date> {
 }
 
 /// True if the last character is the check digit of ISO 7064, MOD 11-2. `X` stands for ten.
-fn has_check_digit(number: &str) -> bool {
+fn has_valid_check_digit(number: &str) -> bool {
     number.chars().fold(0, |sum, digit| (sum * 2 + digit.to_digit(10).unwrap_or(10)) % 11) == 1
 }
 

@@ -15,7 +15,7 @@ use std::time::{Duration, SystemTime};
 const DIGEST_DIGITS: usize = 32;
 /// How far apart the file times of one export's parts may be, without `exported_at`. Parts may be loaded in
 /// any order.
-const PARTS_SPREAD: Duration = Duration::from_hours(1);
+const MAX_PARTS_INTERVAL: Duration = Duration::from_hours(1);
 
 /// A file, as an export of one of the tables whose times the ledger keeps.
 pub(crate) struct Export<'a> {
@@ -31,7 +31,7 @@ impl Export<'_> {
         if !self.is_tracked() {
             return Ok(());
         }
-        let refusal = if !only_adds && !self.may_be_late() && self.is_overtaken().await? {
+        let refusal = if !only_adds && !self.may_be_late() && self.has_newer_export().await? {
             Some(Reason::EffectiveInPast)
         } else {
             self.refusal_of(self.own_report()?).await?
@@ -116,8 +116,8 @@ impl Export<'_> {
 
     /// True if an export newer than all parts of this one has been loaded. The ledger tolerates reports that
     /// are up to `MAX_EXPORT_AGE_MS` late, for remainders, so the query subtracts that tolerance.
-    async fn is_overtaken(&self) -> Result<bool, CliError> {
-        let spread = if self.file.header().has("exported_at") { Duration::ZERO } else { PARTS_SPREAD };
+    async fn has_newer_export(&self) -> Result<bool, CliError> {
+        let spread = if self.file.header().has("exported_at") { Duration::ZERO } else { MAX_PARTS_INTERVAL };
         let earlier = self.file.exported_at() + spread - Duration::from_millis(MAX_EXPORT_AGE_MS);
         Ok(self.refusal_of(self.report_of(earlier, None)).await? == Some(Reason::EffectiveInPast))
     }

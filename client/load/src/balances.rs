@@ -49,7 +49,7 @@ impl LoadRow for BalanceRow {
     }
 
     async fn load(agency: &Agency, rows: &[BalanceRow]) -> Result<Vec<Verdict>, CliError> {
-        let lookups = rows.iter().map(|row| row.first_verdict(agency));
+        let lookups = rows.iter().map(|row| row.precheck_verdict(agency));
         let mut verdicts = run_concurrently(lookups).await?;
 
         let pending = (0..rows.len()).filter(|index| verdicts[*index].is_none());
@@ -104,7 +104,7 @@ impl BalanceRow {
 
     /// Returns a verdict if the row must not be sent. The ledger is asked only if the account may have
     /// credits.
-    async fn first_verdict(&self, agency: &Agency) -> Result<Option<Verdict>, CliError> {
+    async fn precheck_verdict(&self, agency: &Agency) -> Result<Option<Verdict>, CliError> {
         if agency.may_know(self.person) {
             self.verdict_from_ledger(agency).await
         } else {

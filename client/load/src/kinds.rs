@@ -18,7 +18,7 @@ kinds! {
     /// The first load of persons.
     PERSONS = Kind {
         yields_with: &[("insurance", SUPPLEMENTARY_INSURANCES), ("status", TERMINATED)],
-        columns: PERSON_FACTS,
+        columns: PERSON_DATA_COLUMNS,
         key: &[&[PERSON.number, PERSON.id]],
         required: &[&["insurance"], AREAS],
         ..Kind::PLAIN
@@ -26,7 +26,7 @@ kinds! {
     /// The daily export of persons, with a row for each insurance that a person has or had. It may be a file of conflicts.
     EXPORT = Kind {
         has_several_rows: true,
-        columns: PERSON_FACTS,
+        columns: PERSON_DATA_COLUMNS,
         key: &[&[PERSON.number, PERSON.id]],
         required: &[&["status", "area", "poolarea_no", "insuplc_admdvs", "insurance", "retired", "psn_type", "died_on"]],
         ..Kind::PLAIN
@@ -229,7 +229,7 @@ pub const SUPPLEMENTARY_INSURANCES: &[&str] = &[
     "生育保险",
 ];
 
-const PERSON_FACTS: &[Column] = &[
+const PERSON_DATA_COLUMNS: &[Column] = &[
     CERTNO,
     CERT_TYPE,
     PERSON_ID,

@@ -19,7 +19,7 @@ const ADDED_HEADINGS: [&str; 3] =
     ["原行号 source line", "未导入原因 reject reason", "原导出时间 exported at"];
 
 /// The error for a file that is not overwritten.
-pub fn name_taken(path: &Path) -> CliError {
+pub fn file_exists_error(path: &Path) -> CliError {
     CliError::usage(tr!("{place} already exists", path.display()))
         .next(tr!("move it away, or give another name"))
 }
@@ -43,8 +43,9 @@ pub fn write_rejects(
     let kept: Vec<usize> = (0..rows.headings().len()).filter(is_kept).collect();
     let width = kept.len() + ADDED_HEADINGS.len() - usize::from(rows.has("exported_at"));
     let csv_line = |rows: &Rows, cells: &[&str], added: [&str; 3]| {
-        let cell =
-            |position: &usize| protect_cell(rows.column_at(*position), cells.get(*position).unwrap_or(&""));
+        let cell = |position: &usize| {
+            escape_for_spreadsheet(rows.column_at(*position), cells.get(*position).unwrap_or(&""))
+        };
         let cells = kept.iter().map(cell).chain(added.map(str::to_owned)).take(width);
         cells.map(|cell| format!("\"{}\"", cell.replace('"', "\"\""))).collect::<Vec<_>>().join(",") + "\r\n"
     };
@@ -72,15 +73,15 @@ pub fn write_rejects(
 
     let Some(file) = file else { return Ok(None) };
     let path = match given {
-        Some(given) => file.persist_as_any([given.to_owned()])?,
+        Some(given) => file.persist_as_first_free([given.to_owned()])?,
         // Somebody may have corrected an earlier file of rejects, so it is never replaced.
-        None => file.persist_as_any((1..=u32::MAX).map(|number| rejects_name(table, number)))?,
+        None => file.persist_as_first_free((1..=u32::MAX).map(|number| rejects_name(table, number)))?,
     };
-    path.map(Some).ok_or_else(|| name_taken(&first_choice))
+    path.map(Some).ok_or_else(|| file_exists_error(&first_choice))
 }
 
 /// A cell in a form that a spreadsheet neither rounds nor calculates. Amounts stay numbers, so that people can add them up.
-fn protect_cell(column: Option<&Column>, content: &str) -> String {
+fn escape_for_spreadsheet(column: Option<&Column>, content: &str) -> String {
     let cell = RawCell::new(content);
     let text = cell.text();
     match column.map(|column| column.kind) {
@@ -145,7 +146,7 @@ pub fn write_ids<R: ReadRow>(table: &Table, path: &Path, observer: &dyn Observer
     }
     csv.finish().map_err(unwritten)?;
 
-    file.persist_as_any([path.to_owned()])?.ok_or_else(|| name_taken(path))?;
+    file.persist_as_first_free([path.to_owned()])?.ok_or_else(|| file_exists_error(path))?;
     Ok(())
 }
 

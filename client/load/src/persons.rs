@@ -107,7 +107,7 @@ async fn enrol(agency: &Agency, rows: &[PersonRow], steps: &mut [Step]) -> Resul
         run_concurrently(already_enrolled.iter().map(|index| agency.person(rows[*index].person))).await?;
     for (index, person) in already_enrolled.into_iter().zip(persons) {
         steps[index] = match person {
-            Some(person) if rows[index].names_area_of(&person) => rows[index].step_for_enrolled(&person),
+            Some(person) if rows[index].matches_area_of(&person) => rows[index].step_for_enrolled(&person),
             _ => rejected(tr!("the person is insured in another area")),
         };
     }
@@ -136,7 +136,7 @@ async fn set_statuses(agency: &Agency, rows: &[PersonRow], steps: &mut [Step]) -
 }
 
 impl PersonRow {
-    fn names_area_of(&self, person: &v1::Person) -> bool {
+    fn matches_area_of(&self, person: &v1::Person) -> bool {
         self.area == person.area || self.area == person.office
     }
 
@@ -156,13 +156,13 @@ impl PersonRow {
         let is_in_force = self.status != Some(Status::Stopped);
         let may_replace = |person: &v1::Person| {
             agency.scope.insures(person)
-                && (is_in_force || self.names_area_of(person) && person.insurance() == self.insurance)
+                && (is_in_force || self.matches_area_of(person) && person.insurance() == self.insurance)
         };
         let is_between_jobs = agency.has_level(ledger::level::INSURANCE_ORDER)
             && presence.insurance().is_some_and(Present::is_between_jobs);
         let step = match agency.person(self.person).await? {
             Some(person) if person.provisional && may_replace(&person) => return Ok(Step::Enrol),
-            Some(person) if self.names_area_of(&person) => self.step_for_enrolled(&person),
+            Some(person) if self.matches_area_of(&person) => self.step_for_enrolled(&person),
             // An enrolment would end the person's relations, although they have no new job, or have only
             // moved within the province.
             person

@@ -4,7 +4,7 @@
 use crate::LoadOptions;
 use crate::agency::Agency;
 use crate::observer::Observer;
-use crate::output::name_taken;
+use crate::output::file_exists_error;
 use crate::row::LoadTally;
 use program::files::{io_error, replace, with_suffix};
 use program::{CliError, Exit};
@@ -127,7 +127,7 @@ impl LoadProgress {
         if let Some(rejects) = &options.rejects
             && rejects.exists()
         {
-            return Err(name_taken(rejects));
+            return Err(file_exists_error(rejects));
         }
         let line = json_line(&header);
         replace(&path, &line)?;

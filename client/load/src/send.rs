@@ -51,7 +51,7 @@ pub async fn send_all<R: LoadRow>(
             let RowBatch { lines, rows } = batch;
             let mut verdicts = R::load(agency, &rows).await?;
             if number < uncertain_batches {
-                credit_earlier_run(agency, resumed_index, &mut verdicts, observer).await?;
+                count_resumed_as_loaded(agency, resumed_index, &mut verdicts, observer).await?;
             }
             Ok::<_, CliError>(with_verdicts(lines, verdicts))
         });
@@ -119,7 +119,7 @@ fn read_batches<R: LoadRow>(
 
 /// Changes `AlreadyPresent` to `Loaded` for rows that the interrupted run sent after the log index `since`. A
 /// resumed load thus reports the same counts as an uninterrupted one.
-async fn credit_earlier_run(
+async fn count_resumed_as_loaded(
     agency: &Agency,
     since: u64,
     verdicts: &mut [Verdict],

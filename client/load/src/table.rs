@@ -88,7 +88,7 @@ impl Table {
         }
         // If a kind requires only its key, no unread column can change the meaning of its rows.
         if !kind.required.is_empty() {
-            headings::check_unread(&header, &columns).map_err(unreadable)?;
+            headings::check_unread_columns(&header, &columns).map_err(unreadable)?;
         }
         let unread = header.unread_headings();
         if !unread.is_empty() {
@@ -162,7 +162,7 @@ impl Table {
     /// Fails if a text file does not end with a line break, as after an interrupted transfer. A truncated
     /// amount or date may look valid, and a missing row may be the new insurance that replaces one that the
     /// file ends.
-    pub fn check_not_cut(&self) -> Result<(), CliError> {
+    pub fn check_not_truncated(&self) -> Result<(), CliError> {
         let mut end = [0; 3];
         let read = self.input.file().read_exact_at(&mut end, self.opened.0.saturating_sub(3));
         read.map_err(|error| self.read_error(error.to_string()))?;

@@ -24,7 +24,7 @@ pub(crate) use row::{Facts, read_area};
 use crate::age::Export;
 use crate::agency::Agency;
 use crate::observer::Observer;
-use crate::output::{name_taken, write_rejects};
+use crate::output::{file_exists_error, write_rejects};
 use crate::sorter::ExternalSorter;
 use crate::stops::Stops;
 use crate::table::Table;
@@ -167,7 +167,7 @@ impl Update<'_> {
         if let Some(rejects) = self.rejects
             && rejects.exists()
         {
-            return Err(name_taken(rejects));
+            return Err(file_exists_error(rejects));
         }
         compare::compare(self).await
     }

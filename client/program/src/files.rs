@@ -100,7 +100,7 @@ impl PartialFile {
 
     /// Syncs the file, and renames it to the first of these names that is free. If a name already has an
     /// identical file, that file is used instead. Returns the name, or none if all are taken by other files.
-    pub fn persist_as_any(
+    pub fn persist_as_first_free(
         mut self,
         names: impl IntoIterator<Item = PathBuf>,
     ) -> Result<Option<PathBuf>, CliError> {

@@ -41,7 +41,7 @@ pub struct GaugeReading {
 
 /// The gauge for the expiry time of a service's ledger certificate. Without a certificate, it reports a time
 /// in the far future.
-pub fn ledger_certificate(expiry: Option<SystemTime>) -> GaugeReading {
+pub fn certificate_expiry_gauge(expiry: Option<SystemTime>) -> GaugeReading {
     let seconds = |expiry: SystemTime| expiry.duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64();
     GaugeReading {
         name: "ledger_certificate_expiry_timestamp_seconds",

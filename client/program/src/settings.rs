@@ -50,7 +50,7 @@ impl SettingsFile {
         DeTable::parse(&self.text).map(toml::Spanned::into_inner).map_err(|error| {
             let line = self.line_of_error(&error);
             let text = self.text.lines().nth(line - 1).unwrap_or_default();
-            self.error(line, tr!("not TOML")).because(syntax::explain_grammar(error.message(), text))
+            self.error(line, tr!("not TOML")).because(syntax::explain_syntax_error(error.message(), text))
         })
     }
 

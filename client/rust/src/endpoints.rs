@@ -17,7 +17,7 @@ use std::net::IpAddr;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
-use succession::{Cluster, Succession};
+use succession::{Cluster, ClusterTracker};
 use tonic::Status;
 use tonic::transport::{Channel, Endpoint};
 
@@ -34,14 +34,14 @@ const CONNECTION_WINDOW_BYTES: u32 = 16 << 20;
 pub(crate) struct Nodes {
     pub addresses: Vec<String>,
     pub keyring: Option<Keyring>,
-    pub succession: Arc<Succession>,
+    pub succession: Arc<ClusterTracker>,
     /// The connections that use each certificate, by the name of its file.
     endpoints: Mutex<HashMap<String, Arc<Endpoints>>>,
 }
 
 impl Nodes {
     pub(crate) fn new(addresses: Vec<String>, keyring: Option<Keyring>) -> Nodes {
-        let succession = Succession::new(&addresses, keyring.as_ref());
+        let succession = ClusterTracker::new(&addresses, keyring.as_ref());
         Nodes { addresses, keyring, succession, endpoints: Mutex::default() }
     }
 
@@ -323,7 +323,7 @@ fn connect_lazily(endpoint: &Endpoint, connector: &Connector) -> Connection {
 }
 
 /// Creates a connection that is not pooled, and so closes after its last call.
-pub(crate) fn connect_apart(address: &str, keyring: Option<&Keyring>) -> Result<Channel, Error> {
+pub(crate) fn connect_unpooled(address: &str, keyring: Option<&Keyring>) -> Result<Channel, Error> {
     Ok(Slot::new(address, keyring, &Purpose::Read)?.connect_lazily().channel)
 }
 

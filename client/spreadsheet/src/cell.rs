@@ -58,7 +58,7 @@ impl<'a> RawCell<'a> {
 
     /// The trailing digits of a long number that a spreadsheet would round to zeros. None if the cell is
     /// protected from that.
-    pub fn endangered_digits(self) -> Option<&'a str> {
+    pub fn roundable_digits(self) -> Option<&'a str> {
         let text = self.text();
         let is_endangered = text.len() > MAX_NUMBER_DIGITS
             && text.bytes().all(|byte| byte.is_ascii_digit())

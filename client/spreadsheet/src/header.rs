@@ -1,7 +1,7 @@
 //! Finds the header of a table: the row with its headings, which may lie below titles and may take two rows.
 
 use crate::cell::RawCell;
-use crate::kind::{Column, Kind, Naming};
+use crate::kind::{Column, HeadingIndex, Kind};
 use crate::workbook::Workbook;
 use csv::StringRecord;
 use program::i18n::is_chinese;
@@ -46,7 +46,7 @@ impl Header {
         let columns = describe_columns(kind, &[kind.key, kind.required].concat());
         let mut closest =
             MissingColumns { found: 0, message: tr!("no line has the columns {columns}", columns) };
-        let naming = Naming::of(kind.columns);
+        let naming = HeadingIndex::of(kind.columns);
 
         for delimiter in DELIMITERS {
             let rows = csv_reader(head, delimiter).into_records().take(MAX_HEAD_ROWS).map_while(Result::ok);
@@ -102,7 +102,7 @@ impl Header {
 
     /// True for a row below the headings that has them in English, or that divides one of them into several columns, none
     /// of which is needed.
-    fn is_continued_by(&self, row: &StringRecord, naming: &Naming) -> bool {
+    fn is_continued_by(&self, row: &StringRecord, naming: &HeadingIndex) -> bool {
         let cells = filled_cells(row);
         let is_heading = |(position, text): &(usize, &str)| {
             !self.needed.contains(position) && !text.contains(char::is_numeric)
@@ -167,7 +167,7 @@ struct HeaderSearch<'a> {
     rows: Vec<StringRecord>,
     delimiter: u8,
     kind: &'a Kind<'a>,
-    naming: &'a Naming,
+    naming: &'a HeadingIndex,
 }
 
 impl HeaderSearch<'_> {

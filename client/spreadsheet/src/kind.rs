@@ -95,7 +95,7 @@ impl Column {
 
     /// True if a file may give it this heading.
     pub fn has_heading(&self, heading: &str) -> bool {
-        Naming::of(&[*self]).column(heading).is_some()
+        HeadingIndex::of(&[*self]).column(heading).is_some()
     }
 }
 
@@ -116,16 +116,18 @@ const SYNONYMS: &[(&str, &str)] = &[
 ];
 
 /// Finds columns by their headings, in Chinese, English or both.
-pub(crate) struct Naming(HashMap<String, Column>);
+pub(crate) struct HeadingIndex(HashMap<String, Column>);
 
-impl Naming {
-    pub fn of(columns: &[Column]) -> Naming {
+impl HeadingIndex {
+    pub fn of(columns: &[Column]) -> HeadingIndex {
         let headings = |column: &Column| {
             let column = *column;
             let all = once(column.en).chain(once(column.zh)).chain(column.aliases.iter().copied());
-            all.map(move |heading| (usual_form(&without_brackets(heading)), column))
+            all.map(move |heading| (normalise_heading(&without_brackets(heading)), column))
         };
-        Naming(columns.iter().rev().flat_map(headings).filter(|(heading, _)| !heading.is_empty()).collect())
+        HeadingIndex(
+            columns.iter().rev().flat_map(headings).filter(|(heading, _)| !heading.is_empty()).collect(),
+        )
     }
 
     pub fn column(&self, heading: &str) -> Option<Column> {
@@ -133,7 +135,7 @@ impl Naming {
         let chinese = heading.trim_end_matches(|character: char| character.is_ascii());
         [&heading, &english_part(&heading), chinese]
             .iter()
-            .find_map(|part| self.0.get(&usual_form(part)))
+            .find_map(|part| self.0.get(&normalise_heading(part)))
             .copied()
     }
 }
@@ -144,7 +146,7 @@ fn without_brackets(heading: &str) -> String {
 }
 
 /// Removes a heading's separators, and replaces synonyms.
-fn usual_form(heading: &str) -> String {
+fn normalise_heading(heading: &str) -> String {
     let mut heading = heading.replace(|character| is_blank(character) || "_-*".contains(character), "");
     for (other, usual) in SYNONYMS {
         // The usual word 证件号码 itself begins with its synonym 证件号.

@@ -8,7 +8,8 @@ use crate::header::{Header, csv_reader, filled_cells};
 use crate::input::{Input, MAX_ROW_BYTES};
 use crate::kind::{Column, ColumnType, Kind};
 use crate::remarks::{
-    is_count, is_note, is_remark_heading, is_total, is_words, named_unit, other_unit, other_unit_error,
+    is_chinese_text, is_count, is_note, is_remark_heading, is_total, non_yuan_unit, non_yuan_unit_error,
+    non_yuan_unit_in_cell,
 };
 use crate::source::Source;
 use crate::text::{TextReader, parse_day};
@@ -56,8 +57,8 @@ impl TableReader {
         let mut reader =
             TableReader { source: source.clone(), rows, record, line: 0, unit_positions, skipped: 0 };
 
-        if let Some(unit) = source.sheet.as_deref().and_then(other_unit).filter(|_| has_amounts) {
-            return Err(other_unit_error(unit));
+        if let Some(unit) = source.sheet.as_deref().and_then(non_yuan_unit).filter(|_| has_amounts) {
+            return Err(non_yuan_unit_error(unit));
         }
         for number in 1..=header.records {
             reader.read_record()?;
@@ -195,7 +196,7 @@ impl TableReader {
         // incomplete row.
         let stands_alone = matches!(cells, [(position, text)] if header.needed.len() > 1
             && (header.key.contains(position) || header.column_at(*position).is_none())
-            && (is_words(text) || parse_day(text).is_some()));
+            && (is_chinese_text(text) || parse_day(text).is_some()));
         if stands_alone || is_note(&texts) {
             return self.check_unit(|_| true).map(|()| true);
         }
@@ -249,14 +250,14 @@ impl TableReader {
         }
         for (position, cell) in self.record.iter().enumerate() {
             let unit = if is_remark(position) {
-                other_unit(cell)
+                non_yuan_unit(cell)
             } else if !cell.is_ascii() && self.unit_positions.contains(&position) {
-                named_unit(RawCell::new(cell).text())
+                non_yuan_unit_in_cell(RawCell::new(cell).text())
             } else {
                 None
             };
             if let Some(unit) = unit {
-                return Err(tr!("line {}: {why}", self.line, other_unit_error(unit)));
+                return Err(tr!("line {}: {why}", self.line, non_yuan_unit_error(unit)));
             }
         }
         Ok(())

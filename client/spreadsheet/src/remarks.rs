@@ -69,7 +69,7 @@ pub fn is_count(cell: &str) -> bool {
 /// an amount is no note.
 pub fn is_note(cells: &[&str]) -> bool {
     // Each later cell is Chinese text, or the value of the label before it.
-    let is_remark = |pair: &[&str]| is_words(pair[1]) || pair[0].ends_with([':', '：']);
+    let is_remark = |pair: &[&str]| is_chinese_text(pair[1]) || pair[0].ends_with([':', '：']);
     match cells {
         [only] if is_row_count(only) => true,
         // SQL clients print a row of dashes below the headings.
@@ -95,7 +95,7 @@ fn is_row_count(cell: &str) -> bool {
 }
 
 /// True for a Chinese text that is no amount.
-pub fn is_words(cell: &str) -> bool {
+pub fn is_chinese_text(cell: &str) -> bool {
     cell.contains(is_chinese) && yuan::parse_lenient(cell).is_none()
 }
 
@@ -110,7 +110,7 @@ fn has_note_label(cell: &str) -> bool {
 
 /// The unit that a title, a heading or a note names, if it is not yuan. An amount such as `5万元` or a bound such as
 /// `万元以上` names no unit.
-pub fn other_unit(text: &str) -> Option<&'static str> {
+pub fn non_yuan_unit(text: &str) -> Option<&'static str> {
     let original = to_half_width(text);
     let text = normalize(text).replace(['_', '-', '*'], "");
 
@@ -147,17 +147,17 @@ fn has_phrase(text: &str, phrases: &[&str]) -> bool {
     phrases.iter().any(|phrase| text.split(phrase).skip(1).any(|rest| !continues(phrase, rest)))
 }
 
-/// The unit that a cell of an ordinary row names, if it is not yuan. It is stricter than [`other_unit`], because the
+/// The unit that a cell of an ordinary row names, if it is not yuan. It is stricter than [`non_yuan_unit`], because the
 /// names of persons and employers may have the same characters.
-pub fn named_unit(cell: &str) -> Option<&'static str> {
+pub fn non_yuan_unit_in_cell(cell: &str) -> Option<&'static str> {
     if cell.contains("单位:") || cell.contains("单位：") {
-        other_unit(cell)
+        non_yuan_unit(cell)
     } else {
         UNITS.into_iter().find(|unit| cell.trim_matches(['(', ')', '（', '）']) == *unit)
     }
 }
 
 /// The error for a table in another unit.
-pub fn other_unit_error(unit: &str) -> String {
+pub fn non_yuan_unit_error(unit: &str) -> String {
     tr!("its amounts are in {unit}: export them in yuan, with two decimals", unit)
 }

@@ -5,7 +5,7 @@ use crate::header::{HEAD_BYTES, Header, find_sheet};
 use crate::input::{Input, read_head};
 use crate::kind::Kind;
 use crate::text::{TextReader, detect_encoding, is_blank};
-use crate::workbook::{UnseenFormats, Workbook};
+use crate::workbook::{DeclaredFormats, Workbook};
 use encoding_rs::{Encoding, UTF_8};
 
 /// A table whose header was found. All passes over its rows share it.
@@ -16,14 +16,14 @@ pub struct Source {
     pub header: Header,
     /// The name of the sheet, if the file is a workbook.
     pub sheet: Option<String>,
-    pub unseen_formats: UnseenFormats,
+    pub unseen_formats: DeclaredFormats,
 }
 
 impl Source {
     pub fn open(input: &Input, kind: &Kind<'_>) -> Result<Source, String> {
         let Some(mut workbook) = Workbook::open(input)? else { return Source::of_text(input, kind) };
         let (tab, header) = find_sheet(&mut workbook, kind)?;
-        check_whole(&mut workbook, tab, &header)?;
+        check_single_sheet(&mut workbook, tab, &header)?;
         let csv = workbook.sheet_csv(tab)?;
         let sheet = Some(workbook.tabs[tab].name.clone());
         Ok(Source { csv, encoding: UTF_8, header, sheet, unseen_formats: workbook.survey.unseen_formats })
@@ -49,7 +49,7 @@ impl Source {
             encoding,
             header,
             sheet: None,
-            unseen_formats: UnseenFormats::default(),
+            unseen_formats: DeclaredFormats::default(),
         })
     }
 
@@ -60,7 +60,7 @@ impl Source {
 }
 
 /// Refuses a table that goes on, without its headings, on another visible sheet.
-fn check_whole(workbook: &mut Workbook, table: usize, header: &Header) -> Result<(), String> {
+fn check_single_sheet(workbook: &mut Workbook, table: usize, header: &Header) -> Result<(), String> {
     let head = workbook.head(table, HEAD_BYTES)?;
     for (number, tab) in workbook.tabs.clone().iter().enumerate() {
         if number != table

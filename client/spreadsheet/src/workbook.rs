@@ -17,7 +17,7 @@ use std::fs::File;
 use std::io::{BufReader, BufWriter, Write};
 use survey::{Format, MAX_LOADED_CELLS, Survey};
 
-pub(crate) use survey::UnseenFormats;
+pub(crate) use survey::DeclaredFormats;
 
 /// The first bytes of the formats xlsx, xlsb and ods.
 const ZIP_MAGIC: &[u8] = b"PK\x03\x04";
@@ -105,7 +105,7 @@ impl Workbook {
             Sheets::Xlsx(xlsx) => {
                 write_csv(streamed_cells(xlsx, name, HashSet::new())?, Vec::new(), &mut csv, bytes)
             }
-            sheets => write_loaded(sheets, name, Vec::new(), &mut csv, bytes),
+            sheets => write_in_memory_sheet(sheets, name, Vec::new(), &mut csv, bytes),
         }?;
         csv.truncate(bytes as usize);
         Ok(csv)
@@ -127,7 +127,7 @@ impl Workbook {
                 let formulas = formulas_without_result(xlsx, name, &self.survey).map_err(|_| damaged())?;
                 write_csv(streamed_cells(xlsx, name, formulas)?, merges, &mut csv, MAX_CSV_BYTES)
             }
-            sheets => write_loaded(sheets, name, merges, &mut csv, MAX_CSV_BYTES),
+            sheets => write_in_memory_sheet(sheets, name, merges, &mut csv, MAX_CSV_BYTES),
         }?;
         if bytes > MAX_CSV_BYTES {
             return Err(too_large());
@@ -184,7 +184,7 @@ fn formulas_without_result(
 }
 
 /// Writes a sheet of xls or ods as [`write_csv`] does. calamine has all cells of these formats in memory.
-fn write_loaded(
+fn write_in_memory_sheet(
     sheets: &mut Sheets<BufReader<File>>,
     name: &str,
     merges: Vec<Dimensions>,

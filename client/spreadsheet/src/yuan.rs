@@ -31,7 +31,7 @@ pub fn format_grouped(fen: i128) -> String {
 }
 
 /// The amount in Chinese financial numerals (大写金额): `人民币壹仟贰佰叁拾肆元伍角整`.
-pub fn format_capitals(fen: i128) -> String {
+pub fn format_in_words(fen: i128) -> String {
     let sign = if fen < 0 { "负" } else { "" };
     let yuan = fen.unsigned_abs() / 100;
     let fen = (fen.unsigned_abs() % 100) as usize;
@@ -126,7 +126,7 @@ pub fn parse_lenient(input: &str) -> Option<i128> {
     // Oracle leaves out the zero before the point.
     let with_zero =
         || parse(&format!("0.{}", text.strip_prefix('.').filter(|decimals| !decimals.is_empty())?));
-    let fen = parse(text).or_else(with_zero).or_else(|| parse_calculated(text))?;
+    let fen = parse(text).or_else(with_zero).or_else(|| parse_with_float_error(text))?;
     if !negative {
         return Some(fen);
     }
@@ -135,7 +135,7 @@ pub fn parse_lenient(input: &str) -> Option<i128> {
 }
 
 /// Parses a number with the rounding error of a floating-point calculation, such as `34.800000000000004`.
-fn parse_calculated(text: &str) -> Option<i128> {
+fn parse_with_float_error(text: &str) -> Option<i128> {
     const MIN_DECIMALS: usize = 6;
     const MAX_ERROR_FEN: f64 = 1e-4;
     let (whole, decimals) = text.split_once('.')?;
@@ -178,7 +178,7 @@ mod tests {
             (10_000_000_100, "壹亿零壹元整"),
             (999_999_999_999_999, "玖万玖仟玖佰玖拾玖亿玖仟玖佰玖拾玖万玖仟玖佰玖拾玖元玖角玖分"),
         ] {
-            assert_eq!(format_capitals(fen), format!("人民币{text}"), "{fen}");
+            assert_eq!(format_in_words(fen), format!("人民币{text}"), "{fen}");
         }
     }
 

@@ -53,7 +53,7 @@ impl Owner {
 
     /// Its name: `江苏`, or `江苏苏州`.
     pub fn name(self) -> String {
-        self.area.map_or_else(|| words::province(self.province).to_owned(), words::full_area)
+        self.area.map_or_else(|| words::province(self.province).to_owned(), words::full_area_name)
     }
 }
 

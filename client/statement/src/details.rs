@@ -13,7 +13,7 @@ use spreadsheet::sheet::{Cell, Column, text};
 use std::collections::BTreeMap;
 
 /// The columns of the page in the workbook. The printed ones come first.
-pub fn printed_first() -> Vec<Column> {
+pub fn workbook_columns() -> Vec<Column> {
     const PRINTED: [&str; crate::forms::PRINTED_COLUMNS] = [
         "day",
         "kind",

@@ -5,7 +5,7 @@
 use crate::columns::{LINES, ORDER};
 use crate::data::{ClearingLine, LocalTime, StatementData};
 use crate::marks::{LINES_SHEET, Mark, ORDER_SHEET};
-use crate::summary::{AreaPair, Counting, Side, closed_amount, total};
+use crate::summary::{AreaPair, Counting, Side, amount_if_closed, total};
 use crate::words::{self, Direction};
 use ledger::Province;
 use ledger::state::Use;
@@ -109,7 +109,9 @@ pub fn cover(data: &StatementData, pairs: &[AreaPair]) -> Form {
     }
     let rows = by_province
         .iter()
-        .map(|(other, pairs)| cover_row(data, words::full_province(*other), pairs, Counting::OwnDirection))
+        .map(|(other, pairs)| {
+            cover_row(data, words::full_province_name(*other), pairs, Counting::OwnDirection)
+        })
         .collect();
 
     let mut totals = vec![cover_row(data, "合计".into(), &across, Counting::OwnDirection)];
@@ -128,8 +130,9 @@ pub fn cover(data: &StatementData, pairs: &[AreaPair]) -> Form {
 
 /// A row of the first sheet, with the sums of some pairs.
 fn cover_row(data: &StatementData, name: String, pairs: &[&AreaPair], counting: Counting) -> Vec<Cell> {
-    let status =
-        |direction, amount| closed_amount(data.closed.is_some(), total(pairs, counting, direction, amount));
+    let status = |direction, amount| {
+        amount_if_closed(data.closed.is_some(), total(pairs, counting, direction, amount))
+    };
     let payable = total(pairs, counting, Direction::Payable, |side| side.amount);
     let receivable = total(pairs, counting, Direction::Receivable, |side| side.amount);
     vec![
@@ -151,8 +154,8 @@ fn cover_notes(data: &StatementData, across: &[&AreaPair]) -> Vec<String> {
     let payable = total(across, Counting::OwnDirection, Direction::Payable, |side| side.amount);
     let receivable = total(across, Counting::OwnDirection, Direction::Receivable, |side| side.amount);
     let mut notes = vec![
-        format!("应付合计（大写）：{}", yuan::format_capitals(payable)),
-        format!("应收合计（大写）：{}", yuan::format_capitals(receivable)),
+        format!("应付合计（大写）：{}", yuan::format_in_words(payable)),
+        format!("应收合计（大写）：{}", yuan::format_in_words(receivable)),
     ];
 
     if let Some(closed) = &data.closed {
@@ -212,7 +215,7 @@ pub fn pairs(data: &StatementData, pairs: &[AreaPair]) -> Form {
         let areas = [pair.ours, pair.theirs];
         let mut row = areas.map(|area| text(words::area_seen_from(area, data.owner.province))).to_vec();
         row.extend(pair_sums(&[pair]));
-        row.extend(identity_cells(data));
+        row.extend(statement_id_cells(data));
         row.extend(areas.map(|area| text(area.to_string())));
         rows.push(row);
     }
@@ -286,7 +289,7 @@ pub fn lines(data: &StatementData, pairs: &[AreaPair]) -> Form {
         row.extend(amounts(std::slice::from_ref(line)));
         let disputes = if line.disputes == 0 { Cell::Blank } else { Cell::Count(line.disputes) };
         row.extend([text(confirmed), disputes, Cell::Blank, Cell::Blank]);
-        row.extend(identity_cells(data));
+        row.extend(statement_id_cells(data));
         row.extend([text(line.payer.to_string()), text(line.payee.to_string()), Cell::Blank]);
         row.extend(parts(std::slice::from_ref(line)));
         row.push(data.disputes(line).map_or(Cell::Blank, |description| text(description.to_owned())));
@@ -341,10 +344,10 @@ pub fn order(data: &StatementData, pairs: &[AreaPair]) -> Form {
             by_province.entry(direction.counterparty(line.payer, line.payee)).or_default().push(*line);
         }
         for (other, lines) in by_province {
-            let mut row = vec![text(direction.word()), text(words::full_province(other))];
+            let mut row = vec![text(direction.word()), text(words::full_province_name(other))];
             row.extend(amounts(*direction, &lines));
             row.extend([Cell::Blank, Cell::Blank]);
-            row.extend(identity_cells(data));
+            row.extend(statement_id_cells(data));
             row.push(text(other.to_string()));
             rows.push(row);
         }
@@ -354,11 +357,11 @@ pub fn order(data: &StatementData, pairs: &[AreaPair]) -> Form {
     let mut notes = vec![
         format!(
             "应付合计中付给收方（大写）：{}",
-            yuan::format_capitals(due(payable, ClearingLine::due_to_payee))
+            yuan::format_in_words(due(payable, ClearingLine::due_to_payee))
         ),
         format!(
             "应付合计中归还预付金（大写）：{}",
-            yuan::format_capitals(due(payable, ClearingLine::due_to_fund))
+            yuan::format_in_words(due(payable, ClearingLine::due_to_fund))
         ),
         "付给收方、归还预付金两栏只含双方已确认的清算项。“已付款”表示这两栏都已付清。".to_owned(),
         format!("“确认”适用于该行的全部清算项，但不含有异议的和已在“{LINES_SHEET}”表中另行标记的。"),
@@ -376,7 +379,7 @@ pub fn check(page: Sheet) -> Form {
 }
 
 /// The month and province cells, by which programs identify a row's statement.
-fn identity_cells(data: &StatementData) -> [Cell; 2] {
+fn statement_id_cells(data: &StatementData) -> [Cell; 2] {
     [text(data.month_label()), text(data.owner.province.to_string())]
 }
 

@@ -180,12 +180,12 @@ impl StatementWriter {
 }
 
 /// Writes the payment order of a closed month as a workbook of its own, for the bank. Returns the name of its file.
-pub fn write_order(data: &StatementData, dir: &Path) -> Result<String, CliError> {
+pub fn write_payment_order(data: &StatementData, dir: &Path) -> Result<String, CliError> {
     let name = format!("{}-order.xlsx", data.file_stem());
     let path = dir.join(&name);
     let order = forms::order(data, &summary::pairs(data));
     let mut draft = Draft::create(dir, name.clone())?;
-    catch_workbook_errors(&path, || workbook::write_alone(&mut draft, data, &order))?;
+    catch_workbook_errors(&path, || workbook::write_single_sheet(&mut draft, data, &order))?;
     draft.finish()?;
     draft.part.rename(&path)?;
     Ok(name)

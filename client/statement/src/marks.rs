@@ -198,7 +198,7 @@ fn read_mark(reader: &TableReader) -> Result<Option<MarkEntry>, String> {
     let row = reader.line();
     let number = reader.typed_text("number")?;
     if reader.cell("mark")?.is_empty() {
-        let part = part_payment(reader)?;
+        let part = partial_payment(reader)?;
         if !number.is_empty() {
             return Err(tr!("row {row} has the number {number:?}, but no mark", row, number));
         }
@@ -227,14 +227,14 @@ Mark::Confirm | Mark::Pay | Mark::PayPart => number,
 }
 
 /// The amount in the column for a part payment. Statements of earlier versions have none.
-fn part_payment(reader: &TableReader) -> Result<i128, String> {
+fn partial_payment(reader: &TableReader) -> Result<i128, String> {
     if reader.has("part") { reader.fen("part") } else { Ok(0) }
 }
 
 /// The amount that the mark of the current row pays.
 fn paid_amount(reader: &TableReader, mark: Mark, outstanding: i128) -> Result<i128, String> {
     let row = reader.line();
-    match (mark, part_payment(reader)?) {
+    match (mark, partial_payment(reader)?) {
         (Mark::PayPart, part) if (1..=outstanding).contains(&part) => Ok(part),
         (Mark::PayPart, _) => Err(tr!(
             "row {row} needs the amount that was paid in the column 部分付款金额, from 0.01 to {}",

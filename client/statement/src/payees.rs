@@ -31,12 +31,12 @@ const COLUMNS: [Column; 15] = [
 /// The columns of the printed form, from which institutions are paid.
 const FORM_COLUMNS: [Column; 15] = {
     let mut columns = COLUMNS;
-    move_warnings(&mut columns);
+    reorder_for_form(&mut columns);
     columns
 };
 
 /// Moves the last three cells of a row, which are warnings, next to the amount due.
-const fn move_warnings<T>(row: &mut [T]) {
+const fn reorder_for_form<T>(row: &mut [T]) {
     row.split_at_mut(6).1.rotate_right(3);
 }
 
@@ -167,7 +167,7 @@ impl Payees {
 
     /// Adds a later month's movement if it recovers a payment of this month, or reverses or withdraws such a
     /// recovery.
-    pub(crate) fn add_later(&mut self, movement: &Movement) {
+    pub(crate) fn add_later_recovery(&mut self, movement: &Movement) {
         let (Some(span), Some(PaymentId(payment))) = (self.payments, movement.payment) else { return };
         if movement.file.is_none() || span.including(payment) != span {
             return;
@@ -183,7 +183,7 @@ impl Payees {
     }
 
     /// Records the case number of each suspension. The map's keys are institution codes.
-    pub(crate) fn note_suspensions(&mut self, suspensions: &BTreeMap<String, String>) {
+    pub(crate) fn record_suspensions(&mut self, suspensions: &BTreeMap<String, String>) {
         for (payee, total) in &mut self.totals {
             total.suspension = payee.institution.and_then(|code| suspensions.get(code.as_str()).cloned());
         }
@@ -245,17 +245,17 @@ impl Payees {
             let recovered_since = of_kind(is_premium).map(|total| total.recovered_since).sum();
             let debt = of_kind(is_premium).map(|total| total.debt).sum();
             row.extend([Cell::Blank, Cell::Money(recovered_since), Cell::Blank, Cell::Money(debt)]);
-            move_warnings(&mut row);
+            reorder_for_form(&mut row);
             row
         };
         let Dues { to_pay, to_collect } = self.dues();
-        let mut sum = format!("机构合计（大写）：{}", yuan::format_capitals(to_pay - to_collect));
+        let mut sum = format!("机构合计（大写）：{}", yuan::format_in_words(to_pay - to_collect));
         if to_collect > 0 {
             let [to_pay, to_collect] = [to_pay, to_collect].map(yuan::format_grouped);
             sum += &format!("；其中应拨付 {to_pay} 元，应向其他机构扣回 {to_collect} 元");
         }
         let mut rows = self.sheet(data)?.rows;
-        rows.iter_mut().for_each(|row| move_warnings(row));
+        rows.iter_mut().for_each(|row| reorder_for_form(row));
         Some(Form {
             printed: 13,
             totals: vec![total("机构合计", false), total("保费合计", true)],

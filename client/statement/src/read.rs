@@ -25,7 +25,7 @@ const PAGE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// What to do if the month is not closed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum OpenMonth {
+pub enum OpenMonthPolicy {
     /// Write a preliminary statement.
     Allow,
     Refuse,
@@ -67,7 +67,7 @@ pub async fn build(
     client: &Client,
     month: Month,
     owner: Owner,
-    open_month: OpenMonth,
+    open_month: OpenMonthPolicy,
     dir: &Path,
 ) -> Result<(StatementData, Report), BuildError> {
     let client = client.within(PAGE_TIMEOUT).attempting(PAGE_TIMEOUT);
@@ -75,7 +75,7 @@ pub async fn build(
     let data = reader.data(open_month).await?;
     let mut statement = StatementWriter::create(data.clone(), dir)?;
     reader.copy_movements(&data, &mut statement).await?;
-    bring_up_to_date(&reader.client, month, owner, &mut statement.payees).await?;
+    add_later_events(&reader.client, month, owner, &mut statement.payees).await?;
     Ok((data, statement.finish()?))
 }
 
@@ -107,11 +107,11 @@ struct Origin {
 /// Returns the period if it is closed. Otherwise, returns none or fails, as `open_month` says.
 fn closed_period(
     period: Option<v1::Period>,
-    open_month: OpenMonth,
+    open_month: OpenMonthPolicy,
 ) -> Result<Option<v1::Period>, BuildError> {
     match period {
         Some(period) if period.closed_at.is_some() => Ok(Some(period)),
-        _ if open_month == OpenMonth::Allow => Ok(None),
+        _ if open_month == OpenMonthPolicy::Allow => Ok(None),
         Some(_) => Err(BuildError::Closing),
         None => Err(BuildError::Open),
     }
@@ -123,7 +123,8 @@ fn closed_period(
 /// The nodes do not answer, or refuse the reader.
 pub async fn payees(client: &Client, month: Month, owner: Owner) -> Result<Payees, BuildError> {
     let mut payees = Payees::default();
-    read_owed(all_movements(client, month, owner), owner, |movement| payees.add(movement)).await?;
+    for_each_incoming_movement(all_movements(client, month, owner), owner, |movement| payees.add(movement))
+        .await?;
     Ok(payees)
 }
 
@@ -131,7 +132,7 @@ pub async fn payees(client: &Client, month: Month, owner: Owner) -> Result<Payee
 ///
 /// # Errors
 /// The nodes do not answer, or refuse the reader.
-pub async fn bring_up_to_date(
+pub async fn add_later_events(
     client: &Client,
     month: Month,
     owner: Owner,
@@ -142,12 +143,12 @@ pub async fn bring_up_to_date(
     let months = successors(Some(month.next()), |month| Some(month.next()));
     for later in months.take_while(|later| *later <= present) {
         let recoveries = all_movements(client, later, owner).recoveries();
-        read_owed(recoveries, owner, |movement| payees.add_later(movement)).await?;
+        for_each_incoming_movement(recoveries, owner, |movement| payees.add_later_recovery(movement)).await?;
     }
 
     let institutions = client.institutions(owner.province.to_string()).page_size(PAGE_ROWS).all().await?;
     let suspended = institutions.into_iter().filter_map(|one| Some((one.institution, one.suspension?.file)));
-    payees.note_suspensions(&suspended.collect());
+    payees.record_suspensions(&suspended.collect());
     Ok(())
 }
 
@@ -158,7 +159,7 @@ fn all_movements(client: &Client, month: Month, owner: Owner) -> Pages<v1::ListM
 }
 
 /// Visits the movements whose payee is an area of the owner.
-async fn read_owed(
+async fn for_each_incoming_movement(
     mut pages: Pages<v1::ListMovementsRequest>,
     owner: Owner,
     mut visit: impl FnMut(&Movement),
@@ -181,7 +182,7 @@ pub fn days_of(month: Month) -> Vec<String> {
 }
 
 impl MonthReader {
-    async fn data(&mut self, open_month: OpenMonth) -> Result<StatementData, BuildError> {
+    async fn data(&mut self, open_month: OpenMonthPolicy) -> Result<StatementData, BuildError> {
         let period = closed_period(self.period().await?, open_month)?;
         let obligations = self.obligations().await?;
         let closed = match period {
@@ -383,8 +384,8 @@ mod tests {
     #[test]
     fn a_month_that_is_being_closed_is_told_from_an_open_one() {
         let begun = Some(v1::Period::default());
-        assert!(matches!(closed_period(begun, OpenMonth::Refuse), Err(BuildError::Closing)));
-        assert!(matches!(closed_period(None, OpenMonth::Refuse), Err(BuildError::Open)));
-        assert!(matches!(closed_period(None, OpenMonth::Allow), Ok(None)));
+        assert!(matches!(closed_period(begun, OpenMonthPolicy::Refuse), Err(BuildError::Closing)));
+        assert!(matches!(closed_period(None, OpenMonthPolicy::Refuse), Err(BuildError::Open)));
+        assert!(matches!(closed_period(None, OpenMonthPolicy::Allow), Ok(None)));
     }
 }

@@ -253,7 +253,7 @@ pub fn total(
 }
 
 /// The cell of an amount that only a closed month has.
-pub fn closed_amount(closed: bool, fen: i128) -> Cell {
+pub fn amount_if_closed(closed: bool, fen: i128) -> Cell {
     if closed { Cell::Money(fen) } else { Cell::Blank }
 }
 
@@ -262,7 +262,7 @@ fn due_cells(pairs: &[&AreaPair], counting: Counting, closed: bool) -> Vec<Cell>
     let mut cells = Vec::new();
     for direction in [Direction::Payable, Direction::Receivable] {
         for amount in [Side::due_to_payee, Side::due_to_fund] {
-            cells.push(closed_amount(closed, total(pairs, counting, direction, amount)));
+            cells.push(amount_if_closed(closed, total(pairs, counting, direction, amount)));
         }
     }
     cells
@@ -275,7 +275,7 @@ fn amount_cells(pairs: &[&AreaPair], counting: Counting, closed: bool) -> Vec<Ce
     let mut cells = vec![Cell::Money(payable), Cell::Money(receivable), Cell::Money(receivable - payable)];
     for direction in [Direction::Payable, Direction::Receivable] {
         for amount in [Side::advanced, Side::paid, Side::outstanding] {
-            cells.push(closed_amount(closed, total(pairs, counting, direction, amount)));
+            cells.push(amount_if_closed(closed, total(pairs, counting, direction, amount)));
         }
     }
     cells

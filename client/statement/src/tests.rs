@@ -298,7 +298,8 @@ fn the_workbook_has_chinese_sheets_with_text_ids_and_the_same_sums() {
 #[test]
 fn the_payment_order_alone_is_the_sheet_of_the_workbook() {
     let (stage, _, dir) = jiangsu();
-    let name = crate::write_order(&facts(&stage.state, 32), dir.path()).expect("the order is written");
+    let name =
+        crate::write_payment_order(&facts(&stage.state, 32), dir.path()).expect("the order is written");
     assert_eq!(name, "gongji-2026-10-32-order.xlsx");
     let order = shown(&mut workbook(&dir, &name));
     assert!(order.starts_with("# 付款单\n") && order.contains("河南省"), "{order}");

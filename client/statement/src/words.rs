@@ -100,7 +100,7 @@ pub fn province(province: Province) -> &'static str {
 }
 
 /// A province's full name, as forms have it: `广东省`.
-pub fn full_province(province: Province) -> String {
+pub fn full_province_name(province: Province) -> String {
     let kind = match province.code() {
         11 | 12 | 31 | 50 => "市",
         15 | 54 => "自治区",
@@ -116,11 +116,11 @@ pub fn full_province(province: Province) -> String {
 /// The name of an area for readers in the province `home`. Areas elsewhere get their province as a prefix:
 /// `河南郑州`.
 pub fn area_seen_from(area: Area, home: Province) -> String {
-    if area.province() == home { chinese_part(self::area(area)).to_owned() } else { full_area(area) }
+    if area.province() == home { chinese_part(self::area(area)).to_owned() } else { full_area_name(area) }
 }
 
 /// The name of an area with that of its province.
-pub fn full_area(area: Area) -> String {
+pub fn full_area_name(area: Area) -> String {
     let name = chinese_part(self::area(area));
     let province = province(area.province());
     // Municipalities have the name of their province.
@@ -164,8 +164,8 @@ mod tests {
         let known = |code| area(Area::new(code).expect("an area"));
         assert_eq!((known(320_500), known(320_599)), ("苏州", "未列名 unlisted"));
         let province = |code| Province::new(code).expect("a province");
-        assert_eq!(full_province(province(66)), "新疆生产建设兵团");
-        assert_eq!(full_province(province(45)), "广西壮族自治区");
+        assert_eq!(full_province_name(province(66)), "新疆生产建设兵团");
+        assert_eq!(full_province_name(province(45)), "广西壮族自治区");
         let places = [320_500, 410_100, 110_000]
             .map(|code| area_seen_from(Area::new(code).expect("an area"), province(32)));
         assert_eq!(places, ["苏州", "河南郑州", "北京"]);

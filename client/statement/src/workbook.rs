@@ -4,7 +4,7 @@
 //! by row from the csv file that was written just before.
 
 use crate::data::StatementData;
-use crate::details::printed_first;
+use crate::details::workbook_columns;
 use crate::forms::{ColumnGroup, Form, PRINTED_COLUMNS};
 use crate::words;
 use anyhow::{Error, Result};
@@ -58,7 +58,7 @@ pub fn write(
         write_form(book.add_worksheet(), data, &styles, form)?;
     }
     let sheet = book.set_tempdir(dir)?.add_worksheet_with_constant_memory()?;
-    let columns = printed_first();
+    let columns = workbook_columns();
     let form = Form::new("跨省共济清算明细表", Sheet { name: "明细", columns: &[], rows: Vec::new() });
     let mut writer = SheetWriter::new(sheet, &subject(data), &styles, &form, &columns)?;
     writer.set_widths(&columns.iter().map(|column| column.width).collect::<Vec<_>>())?;
@@ -82,7 +82,7 @@ pub fn write(
 }
 
 /// Writes a workbook with a single sheet.
-pub fn write_alone(out: impl Write + Send, data: &StatementData, form: &Form) -> Result<()> {
+pub fn write_single_sheet(out: impl Write + Send, data: &StatementData, form: &Form) -> Result<()> {
     let mut book = empty_book(&properties(data, form.title)?)?;
     write_form(book.add_worksheet(), data, &Styles::new(), form)?;
     Ok(book.save_to_writer(out)?)
@@ -131,7 +131,8 @@ fn subject(data: &StatementData) -> String {
     let year = data.month.year;
     let month = data.month.month;
     let open = if data.closed.is_none() { "（未关账，仅供参考）" } else { "" };
-    let owner = data.owner.area.map_or_else(|| words::full_province(data.owner.province), words::full_area);
+    let owner =
+        data.owner.area.map_or_else(|| words::full_province_name(data.owner.province), words::full_area_name);
     format!("{owner}　{year}年{month}月{open}")
 }
 
@@ -284,7 +285,7 @@ impl<'a> SheetWriter<'a> {
     }
 
     /// True if the texts of a column may take several lines.
-    fn is_long(&self, kind: ColumnType) -> bool {
+    fn wraps_text(&self, kind: ColumnType) -> bool {
         self.is_check() || kind == ColumnType::Remarks
     }
 
@@ -358,7 +359,7 @@ impl<'a> SheetWriter<'a> {
     }
 
     fn write_row(&mut self, cells: &[Cell], variant: Variant) -> Result<()> {
-        let long = cells.iter().zip(self.columns).filter(|(_, column)| self.is_long(column.kind));
+        let long = cells.iter().zip(self.columns).filter(|(_, column)| self.wraps_text(column.kind));
         if let Some(lines) = long.map(|(cell, column)| line_count(cell, column.width)).max() {
             self.sheet.set_row_height(self.next_row, ROW_HEIGHT * f64::from(lines.max(1)))?;
         }
@@ -379,7 +380,7 @@ impl<'a> SheetWriter<'a> {
         variant: Variant,
     ) -> Result<(), XlsxError> {
         let styles = self.styles;
-        let style = if self.is_long(kind) { &styles.long } else { styles.of(kind).get(variant) };
+        let style = if self.wraps_text(kind) { &styles.long } else { styles.of(kind).get(variant) };
         let sheet = &mut *self.sheet;
         let row = self.next_row;
         match write_cell {

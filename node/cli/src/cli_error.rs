@@ -9,7 +9,7 @@ use node::trust::issue::IssueError;
 use program::i18n::relayed::ISSUE;
 
 /// The error for a certificate that cannot be requested, issued or revoked.
-pub fn from_issue(error: IssueError) -> CliError {
+pub fn from_issue_error(error: IssueError) -> CliError {
     CliError::new(Exit::InputOutput, ISSUE.translate(&error.to_string()))
 }
 

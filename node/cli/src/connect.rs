@@ -55,7 +55,7 @@ impl Nodes {
             return Ok(None);
         }
         let keyring = self.certs.as_ref().map_or_else(Keyring::usual, Keyring::open);
-        keyring.map(Some).map_err(|error| unusable_certificates(&error))
+        keyring.map(Some).map_err(|error| certificates_error(&error))
     }
 
     /// Creates a client for these nodes. Connections are made when they are needed.
@@ -70,7 +70,7 @@ impl Nodes {
 
 /// The error for an unusable certificate folder. Its hint depends on the cause, and suggests a new key only
 /// as a last resort.
-pub fn unusable_certificates(error: &client::Error) -> CliError {
+pub fn certificates_error(error: &client::Error) -> CliError {
     let unusable = CliError::new(Exit::NotAllowed, describe_client_error(error));
     let client::Error::Certificates { folder, problem: cause } = error else { return unusable };
     let place = folder.display();
@@ -127,7 +127,7 @@ pub struct Connection {
 
 impl Connection {
     /// The address of another node, with `http://` if this node is reached without TLS.
-    pub fn address_like_own(&self, address: &str) -> String {
+    pub fn with_same_scheme(&self, address: &str) -> String {
         if self.keyring.is_none() { format!("http://{address}") } else { address.to_owned() }
     }
 
@@ -273,7 +273,7 @@ async fn has_no_cluster(node: &Connection) -> bool {
 }
 
 /// Asks the nodes that are starting for their status. They answer no other call. None if there is no such node.
-pub async fn status_of_starting(nodes: &Nodes) -> Option<v1::StatusResponse> {
+pub async fn starting_nodes_status(nodes: &Nodes) -> Option<v1::StatusResponse> {
     let keyring = nodes.keyring().ok()?;
     let ask = async |address: &String| {
         let node = open_connection(address, keyring.as_ref(), &Purpose::Operate).await.ok()?;

@@ -11,7 +11,7 @@ pub fn with_defaults<M: Name>(message: &M) -> Value {
 
 /// Writes a message without fields that have their default.
 pub fn without_defaults<M: Name>(message: &M) -> Value {
-    JsonCodec::of(M::NAME).write_short(message)
+    JsonCodec::of(M::NAME).write_compact(message)
 }
 
 pub fn read<M: Name + Default>(text: &str) -> Result<M, Malformed> {

@@ -63,7 +63,7 @@ pub fn main() -> ExitCode {
     // because it has a heap for each thread. Clearing them also takes 5 % of the time under load.
     // The call fails on kernels without huge pages.
     rustix::thread::disable_transparent_huge_pages(true).ok();
-    node::listener::raise_open_files();
+    node::listener::raise_open_file_limit();
     let default_hook = panic::take_hook();
     panic::set_hook(Box::new(move |panic| match stdout_error(panic) {
         Some(cause) => _ = STDOUT_ERROR.set(cause),

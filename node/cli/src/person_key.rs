@@ -37,13 +37,13 @@ impl KeyArgs {
 
 /// The flag of the commands that create ids.
 #[derive(Debug, clap::Args)]
-pub struct OddNumberArgs {
+pub struct InvalidNumberArgs {
     /// Also take numbers that cannot be identity cards, such as those with a wrong check digit; for known exceptions
     #[arg(long)]
     allow_odd_numbers: bool,
 }
 
-impl OddNumberArgs {
+impl InvalidNumberArgs {
     pub fn choice(&self) -> OddNumbers {
         if self.allow_odd_numbers { OddNumbers::Admit } else { OddNumbers::Refuse }
     }

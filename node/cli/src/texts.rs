@@ -39,10 +39,10 @@ fn sources_of_crates(is_wanted: impl Fn(&str) -> bool) -> Vec<String> {
 
 /// The sources of all crates that write texts for people.
 fn translated_sources() -> Vec<String> {
-    sources_of_crates(uses_language)
+    sources_of_crates(has_translations)
 }
 
-fn uses_language(manifest: &str) -> bool {
+fn has_translations(manifest: &str) -> bool {
     manifest.contains("\nprogram = ") || manifest.contains("name = \"program\"")
 }
 
@@ -90,7 +90,7 @@ fn leading_string(text: &str) -> Option<String> {
 }
 
 /// The arguments of a call after the first. `call` begins just after the opening parenthesis.
-fn call_values(call: &str) -> Vec<&str> {
+fn call_arguments(call: &str) -> Vec<&str> {
     let mut found = Vec::new();
     let mut start = 0;
     let mut depth = 0;
@@ -124,7 +124,7 @@ fn templates() -> BTreeSet<String> {
         for call in marks.map(|(offset, mark)| &text[offset + mark.len()..]) {
             let Some(template) = leading_string(call) else { continue };
             let names: Vec<&str> = placeholders(&template).map(|placeholder| placeholder.name).collect();
-            let values = call_values(call);
+            let values = call_arguments(call);
             let is_in_place = |(name, value): (&&str, &&str)| name == value || !names.contains(value);
             let fit = names.len() == values.len() && names.iter().zip(&values).all(is_in_place);
             assert!(fit, "{template:?} needs one value for each pair of braces, in their order: {values:?}");
@@ -203,7 +203,7 @@ fn fields() -> BTreeSet<String> {
 }
 
 /// Replaces each placeholder with `{}`, for comparisons.
-fn without_names(text: &str) -> String {
+fn strip_placeholder_names(text: &str) -> String {
     literals(text).collect::<Vec<_>>().join("{}")
 }
 
@@ -232,13 +232,15 @@ fn every_text_has_its_chinese_and_the_catalogue_has_no_other() {
         .flat_map(|text| {
             let strings = text.match_indices('"').filter_map(|(offset, _)| leading_string(&text[offset..]));
             strings
-                .flat_map(|text| text.split("; next: ").map(without_names).collect::<Vec<_>>())
+                .flat_map(|text| text.split("; next: ").map(strip_placeholder_names).collect::<Vec<_>>())
                 .collect::<Vec<_>>()
         })
         .collect();
     let ours = PARTS.iter().filter(|(part, _)| !FOREIGN_PARTS.contains(&part.as_str()));
     let mut unused: Vec<String> = ours.flat_map(|(_, texts)| texts.keys().cloned()).collect();
-    unused.retain(|english| !wanted.contains(english) && !libraries.contains(&without_names(english)));
+    unused.retain(|english| {
+        !wanted.contains(english) && !libraries.contains(&strip_placeholder_names(english))
+    });
     assert!(
         unused.is_empty(),
         "client/program/src/i18n/zh.toml has texts that nobody uses:\n{}",
@@ -248,7 +250,7 @@ fn every_text_has_its_chinese_and_the_catalogue_has_no_other() {
 
 /// Fills each placeholder of a template with a sample value.
 fn with_sample_values(text: &str) -> String {
-    without_names(text).replace("{}", "X7")
+    strip_placeholder_names(text).replace("{}", "X7")
 }
 
 /// True for a letter of a Chinese text.
@@ -273,7 +275,7 @@ fn no_english_stands_inside_a_chinese_sentence() {
     assert!(is_mixed("第 2 行 of the file") && !is_mixed("运行 gongji cert show"));
     let catalogue = PARTS.iter().filter(|(part, _)| *part != "api").flat_map(|(_, texts)| texts.values());
     let mut mixed: Vec<String> =
-        catalogue.map(|chinese| without_names(chinese)).filter(|text| is_mixed(text)).collect();
+        catalogue.map(|chinese| strip_placeholder_names(chinese)).filter(|text| is_mixed(text)).collect();
     // A library's message may accidentally match the template of another message, and be half translated.
     let is_text = |text: &String| !text.contains(['\n', ';']) && !text.contains(is_chinese);
     for text in ["client/rust/src", "node/src", "node/host/src", "node/state/src", "node/wire/src"]
@@ -317,7 +319,7 @@ fn one_thing_has_one_word() {
     // Exempt are the headings accepted in imported files, and the gateway, which uses the national
     // interface's terms.
     let sources =
-        sources_of_crates(|manifest| uses_language(manifest) && !manifest.contains("name = \"gateway\""));
+        sources_of_crates(|manifest| has_translations(manifest) && !manifest.contains("name = \"gateway\""));
     texts.extend(sources.into_iter().filter(|text| !text.contains("\nkinds! {")));
     let terms = terms(list);
     let mut found = Vec::new();
@@ -385,7 +387,7 @@ fn every_message_of_a_node_can_be_shown_in_chinese() {
     // This program never sees the messages of the REST API or the peer API.
     for text in sources_without("node/src/service", &["tests", "rest", "peer"]) {
         let given =
-            text.split("status::status(").skip(1).filter_map(|call| call_values(call).first().copied());
+            text.split("status::status(").skip(1).filter_map(|call| call_arguments(call).first().copied());
         let arguments =
             given.chain(text.split("let message = ").skip(1)).chain(text.split("let text = ").skip(1));
         let arguments = arguments.map(|rest| rest.trim_start_matches('&').trim_start_matches("format!("));

@@ -157,7 +157,7 @@ impl Fault {
 
     /// True for an I/O error that is no sign of damaged data, such as that of a full or detached disk. No
     /// data may be discarded because of it.
-    pub fn is_passing(&self) -> bool {
+    pub fn is_transient_io(&self) -> bool {
         use io::ErrorKind as Kind;
         let Fault::Io { source, .. } = self else { return false };
         let shows_damage = matches!(

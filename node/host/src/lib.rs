@@ -28,7 +28,7 @@ pub use read::{
     FileReader, SECTOR_BYTES, has_unreadable_file, is_disk_error, is_unreadable, read, read_exact_at,
     read_file,
 };
-pub use stall::{DiskLock, may_hang, wait_for_free_threads};
+pub use stall::{DiskLock, run_blocking_in_place, wait_for_free_threads};
 pub use task::{Task, TaskError, blocking, spawn};
 pub use thread::{Worker, lower_priority, start_thread};
 

@@ -169,7 +169,7 @@ impl FileReader {
         Ok(FileReader { file: File::open(path)?, path: path.to_path_buf(), offset, is_near_damage: false })
     }
 
-    fn read_on(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+    fn read_next(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let bytes = self.offset..self.offset + buffer.len() as u64;
         let count = read(&self.path, bytes, || self.file.read_at(buffer, self.offset))?;
         self.offset += count as u64;
@@ -180,14 +180,14 @@ impl FileReader {
 impl Read for FileReader {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         if !self.is_near_damage {
-            match self.read_on(buffer) {
+            match self.read_next(buffer) {
                 Err(error) if is_unreadable(&error) => self.is_near_damage = true,
                 read => return read,
             }
         }
         let rest_of_sector = SECTOR_BYTES - (self.offset % SECTOR_BYTES as u64) as usize;
         let count = buffer.len().min(rest_of_sector);
-        self.read_on(&mut buffer[..count])
+        self.read_next(&mut buffer[..count])
     }
 }
 

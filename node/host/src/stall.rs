@@ -17,7 +17,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 static WAITING_THREADS: AtomicUsize = AtomicUsize::new(0);
 
 /// Runs work that may block, after moving this thread's tasks to another.
-pub fn may_hang<T>(work: impl FnOnce() -> T) -> T {
+pub fn run_blocking_in_place<T>(work: impl FnOnce() -> T) -> T {
     struct Waiting;
     impl Drop for Waiting {
         fn drop(&mut self) {
@@ -50,10 +50,10 @@ impl<T> DiskLock<T> {
     }
 
     pub fn read(&self) -> RwLockReadGuard<'_, T> {
-        self.0.try_read_for(SHORT_WAIT).unwrap_or_else(|| may_hang(|| self.0.read()))
+        self.0.try_read_for(SHORT_WAIT).unwrap_or_else(|| run_blocking_in_place(|| self.0.read()))
     }
 
     pub fn write(&self) -> RwLockWriteGuard<'_, T> {
-        self.0.try_write_for(SHORT_WAIT).unwrap_or_else(|| may_hang(|| self.0.write()))
+        self.0.try_write_for(SHORT_WAIT).unwrap_or_else(|| run_blocking_in_place(|| self.0.write()))
     }
 }

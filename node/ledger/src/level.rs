@@ -368,7 +368,7 @@ pub const CHECKLISTS: u16 = 10;
 
 /// A cancellation that becomes unanswered again does not reserve money that was spent in the meantime (rule
 /// `retention-unanswered`).
-pub const CLAIMS_NEED_MONEY: u16 = 10;
+pub const CANCELLATION_SKIPS_SPENT_MONEY: u16 = 10;
 
 /// Staff can set a quota or allow direct aid only through a desk, which enforces two-person approval.
-pub const GIFTS_AT_DESKS: u16 = 10;
+pub const STAFF_AID_NEEDS_DESK: u16 = 10;

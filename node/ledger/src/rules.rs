@@ -188,8 +188,8 @@ use crate::stamp::Stamp;
 use crate::state::{AreaRecord, PersonNo, State};
 use alloc::vec::Vec;
 use permissions::{
-    acts_for, acts_for_party, insures, insures_now, is_agency, is_insurer_of, is_person, keeps_account_of,
-    keeps_donor_account, owns_hold_or_payment,
+    acts_for, acts_for_party, insures, insures_area_or_pool, is_agency, is_insurer_of, is_person,
+    keeps_account_of, keeps_donor_account, owns_hold_or_payment,
 };
 use serde::{Deserialize, Serialize};
 

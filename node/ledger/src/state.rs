@@ -69,7 +69,7 @@ use scheme::in_force;
 pub use account_stop::Suspensions;
 pub use aliases::AliasRecord;
 pub use application::{ApplicationRecord, ApplicationState};
-pub use booking::{Areas, Booked, BookingName, BookingRecord, MoveRecord};
+pub use booking::{Areas, Booked, BookingKey, BookingRecord, MoveRecord};
 use by_party::PartyKey;
 pub use by_party::Selection;
 pub use case::{CaseRecord, CaseState, PortabilityRecord};
@@ -90,7 +90,8 @@ pub use payment::{
 };
 pub use person::{Account, Last, PersonRecord};
 pub use relation::{
-    Counter, Direct, End, GrantRecord, MonthBound, OfferRecord, OfferState, RelationRecord, RelationState,
+    Counter, Direct, End, GrantRecord, MonthlyLimitUsage, OfferRecord, OfferState, RelationRecord,
+    RelationState,
 };
 pub(crate) use requests::Forgotten;
 pub use requests::{Identity, RequestRecord, Requests};
@@ -102,7 +103,7 @@ pub use revision::{Issuer, Recoveries, RevisionRecord, Shortfall};
 pub(crate) use scheme::add_version;
 pub use scheme::{
     Activation, AreaRecord, CalendarRecord, CatchUp, DirectSweep, InstitutionRecord, LedgerRecord, Lineage,
-    Moment, PastRecord, ProvinceRecord, TariffRecord,
+    Moment, ProvinceRecord, TariffRecord, TimeSetBackRecord,
 };
 pub use submission::{SenderKeyRecord, SenderLink, SubmissionRecord};
 pub use suspension::Suspension;
@@ -170,7 +171,7 @@ pub struct State {
     /// The ledger's own record, or none before genesis.
     pub ledger: Option<LedgerRecord>,
     /// Facts that are needed after ledger time was set back.
-    pub past: PastRecord,
+    pub past: TimeSetBackRecord,
     /// The parameters by effective date. If two have the same date, the later
     /// one in the list counts.
     pub policies: Vec<(Stamp, Policy)>,
@@ -252,7 +253,7 @@ pub struct State {
     /// Money that donors added to quotas.
     pub grants: Table<Position, GrantRecord>,
     /// Debits, fundings and credits with a reference, by the area that kept the account.
-    pub bookings: Table<(Area, BookingName), BookingRecord>,
+    pub bookings: Table<(Area, BookingKey), BookingRecord>,
     /// Applications for quota.
     pub applications: Table<ApplicationId, ApplicationRecord>,
     /// Changes of persons' areas.

@@ -143,7 +143,7 @@ fn a_second_restore_does_not_hide_a_loss_that_a_province_has_not_entered() {
         let restore = LastRestore::new(&stage.state, stage.now, kept, stage.index);
         let losses = restore.provinces_catching_up(&stage.state).into_iter();
         let losses = losses
-            .map(|province| (province.code(), restore.unfinished_loss(&stage.state, &[province], None)));
+            .map(|province| (province.code(), restore.unrecovered_since(&stage.state, &[province], None)));
         (restore.lost_after, losses.collect::<std::collections::BTreeMap<_, _>>())
     };
     let (first, losses) = pay_and_restore(&["tick"]);

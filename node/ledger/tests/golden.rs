@@ -194,7 +194,7 @@ fn book_fields(state: &State) -> Vec<(String, Vec<u8>)> {
     let reclaimable = Some(Box::new(fen(3).into()));
     let direct = relation.direct.clone().expect("direct aid");
     let bounds =
-        Some(vec![ledger::state::MonthBound { month: direct.month, highest: fen(8), spent: fen(7) }]);
+        Some(vec![ledger::state::MonthlyLimitUsage { month: direct.month, highest: fen(8), spent: fen(7) }]);
     let replaced = Some(ledger::state::Recoveries { sum: fen(1), ceiling: fen(2) });
     let direct_sweep = Some(DirectSweep::Examined(1_000));
     let export =

@@ -107,7 +107,7 @@ impl Findings {
     ) {
         // A province that changes who keeps its accounts says so for all of them.
         let is_of_staff = !matches!(sent.call, Call::SetAccountKeeping(_))
-            && (state.rule_level() < level::STAFF_DO_NOT_FUND || !sent.call.vouches_for_book());
+            && (state.rule_level() < level::STAFF_DO_NOT_FUND || !sent.call.claims_frozen_money());
         for (owner, after) in &holdings(state) {
             let Some(before) = before.get(owner) else { continue };
             let area = before.account.area;

@@ -61,7 +61,8 @@ pub(crate) fn decide(settings: &AutopilotSettings, history: &History) -> Decisio
     }
 
     let mut decision = Decision::default();
-    let is_due = |voter: &NodeId| history.has_been(*voter, Condition::Absent, settings.replace_after);
+    let is_due =
+        |voter: &NodeId| history.has_had_condition_for(*voter, Condition::Absent, settings.replace_after);
     for voter in status.voters.iter().copied().filter(is_due) {
         if let Some(learner) = best_candidate(settings, history, voter) {
             decision.action.get_or_insert(Action::Replace { voter, learner });
@@ -70,7 +71,7 @@ pub(crate) fn decide(settings: &AutopilotSettings, history: &History) -> Decisio
         }
     }
     decision.action =
-        decision.action.or_else(|| Some(Action::HandOver { to: better_leader(settings, history)? }));
+        decision.action.or_else(|| Some(Action::HandOver { to: preferred_leader(settings, history)? }));
     decision
 }
 
@@ -81,8 +82,10 @@ fn successor_of_outgoing_leader(settings: &AutopilotSettings, history: &History)
     if status.voters.contains(&status.node) {
         return None;
     }
-    let sound =
-        status.voters.iter().filter(|voter| history.has_been(**voter, Condition::Sound, Duration::ZERO));
+    let sound = status
+        .voters
+        .iter()
+        .filter(|voter| history.has_had_condition_for(**voter, Condition::Sound, Duration::ZERO));
     sound.copied().max_by_key(|voter| settings.lead_priority(*voter))
 }
 
@@ -103,21 +106,23 @@ fn best_candidate(settings: &AutopilotSettings, history: &History, absent: NodeI
     };
     let learners = settings.may_vote.keys().copied().filter(|node| !voters.contains(node));
     learners
-        .filter(|learner| history.has_been(*learner, Condition::Sound, settings.steady_for))
+        .filter(|learner| history.has_had_condition_for(*learner, Condition::Sound, settings.steady_for))
         .filter(|learner| !makes_province_vital(*learner))
         .min_by_key(|learner| (other_voters_beside(*learner), Reverse(settings.lead_priority(*learner))))
 }
 
 /// The steady voter with the highest priority, if that is above the leader's.
-fn better_leader(settings: &AutopilotSettings, history: &History) -> Option<NodeId> {
+fn preferred_leader(settings: &AutopilotSettings, history: &History) -> Option<NodeId> {
     // The reason for the last change of leader may still hold: an operator's choice, or a fault that shows
     // only on a leader.
     if history.was_lead_lost_within(settings.cooldown()) {
         return None;
     }
     let status = history.status();
-    let steady =
-        status.voters.iter().filter(|voter| history.has_been(**voter, Condition::Sound, settings.steady_for));
+    let steady = status
+        .voters
+        .iter()
+        .filter(|voter| history.has_had_condition_for(**voter, Condition::Sound, settings.steady_for));
     let best = steady.copied().max_by_key(|voter| settings.lead_priority(*voter))?;
     (settings.lead_priority(best) > settings.lead_priority(status.node)).then_some(best)
 }

@@ -143,7 +143,7 @@ impl History {
     }
 
     /// True if another member has been in this condition for at least `time`.
-    pub(super) fn has_been(&self, node: NodeId, condition: Condition, time: Duration) -> bool {
+    pub(super) fn has_had_condition_for(&self, node: NodeId, condition: Condition, time: Duration) -> bool {
         self.streaks
             .get(&node)
             .is_some_and(|streak| streak.condition == condition && self.now - streak.since >= time)

@@ -13,7 +13,7 @@ use wire::BadField;
 /// The rule level from which the programs of all nodes can read the settings.
 pub(crate) const RULE_LEVEL: u16 = 6;
 /// The times that an operator may set.
-const VALID_TIMES: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(30 * 86_400);
+const VALID_DURATIONS: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(30 * 86_400);
 /// The cooldown, as a multiple of `steady_for`.
 const COOLDOWN_FACTOR: u32 = 10;
 
@@ -64,8 +64,8 @@ impl AutopilotSettings {
         }
         Ok(AutopilotSettings {
             may_vote,
-            replace_after: valid_time("autopilot.replace_after_ms", settings.replace_after_ms)?,
-            steady_for: valid_time("autopilot.steady_for_ms", settings.steady_for_ms)?,
+            replace_after: validate_duration("autopilot.replace_after_ms", settings.replace_after_ms)?,
+            steady_for: validate_duration("autopilot.steady_for_ms", settings.steady_for_ms)?,
         })
     }
 
@@ -101,9 +101,9 @@ pub(crate) fn with_settings(
     members
 }
 
-fn valid_time(field: &str, ms: u64) -> Result<Duration, BadField> {
+fn validate_duration(field: &str, ms: u64) -> Result<Duration, BadField> {
     let time = Duration::from_millis(ms);
-    if VALID_TIMES.contains(&time) {
+    if VALID_DURATIONS.contains(&time) {
         Ok(time)
     } else {
         Err(BadField::new(field, "must be from a second to 30 days"))

@@ -142,7 +142,7 @@ fn authenticate(shared: &Shared, mut request: Request) -> Result<Request, (Statu
     let connection = request.extensions().get::<ConnectionInfo>();
     let connection = connection.ok_or((StatusCode::UNAUTHORIZED, "nobody is known to ask\n"))?;
     match connection.identity {
-        Identity::Anyone if !rest::has_local_host(&request) => {
+        Identity::Anyone if !rest::has_trusted_host(&request) => {
             return Err((StatusCode::FORBIDDEN, "use the address 127.0.0.1 or localhost\n"));
         }
         Identity::Anyone | Identity::Named(_) => return Ok(request),

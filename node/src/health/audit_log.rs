@@ -11,7 +11,7 @@
 mod looks;
 mod signed_end;
 
-pub use looks::LookKind;
+pub use looks::AccessKind;
 pub(crate) use signed_end::SECRET_FILE;
 pub use signed_end::{SignedEnd, end_files, latest_end_file};
 
@@ -21,7 +21,7 @@ use host::fault::Fault;
 use looks::Looks;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
-use signed_end::{ENDS_FOLDER, EarlierEnd, check_earlier_end, read_secret};
+use signed_end::{ENDS_FOLDER, EarlierEndCheck, check_earlier_end, read_secret};
 use state::files;
 use std::fs::{self, File, OpenOptions};
 use std::io::Write;
@@ -34,7 +34,7 @@ const FOLDER: &str = "trail";
 /// The number of days that are kept. The law asks for six months.
 const RETENTION_DAYS: usize = 200;
 /// The action that a node records with its first signature after a start.
-const FIRST_SIGNATURE: &str = "sign the trail";
+const FIRST_SIGNATURE_ACTION: &str = "sign the trail";
 
 /// The audit log of a node.
 #[derive(Debug)]
@@ -105,7 +105,7 @@ impl AuditLog {
 
     /// Notes that a reader is shown records, such as those of `person UUID`. It does no I/O, so it may be
     /// called under the ledger's lock. [`AuditLog::write_accesses`] must follow.
-    pub fn note_access(&self, who: &str, kind: LookKind, subject: &str) {
+    pub fn note_access(&self, who: &str, kind: AccessKind, subject: &str) {
         let mut looks = self.looks.lock();
         if let Some(what) = looks.count(clock::now().0 / looks::PERIOD_MS, who, kind, subject) {
             self.unwritten.lock().push(PendingAccess { who: who.to_owned(), what });
@@ -115,7 +115,7 @@ impl AuditLog {
     /// Records a forbidden method or transaction type, once in ten minutes for each certificate.
     pub fn record_forbidden(&self, who: &str, attempt: &str) {
         let line =
-            self.looks.lock().count(clock::now().0 / looks::PERIOD_MS, who, LookKind::Forbidden, attempt);
+            self.looks.lock().count(clock::now().0 / looks::PERIOD_MS, who, AccessKind::Forbidden, attempt);
         if let Some(what) = line {
             self.write_or_log_error(who, &what, "forbidden");
         }
@@ -153,13 +153,13 @@ impl AuditLog {
 
         if signed.is_none() {
             let outcome = match check_earlier_end(&self.data_dir, now)? {
-                EarlierEnd::Fits => "it has the end that was signed before",
-                EarlierEnd::Missing => "it had no signed end",
-                EarlierEnd::Contradicts => "it lacks the end that was signed before",
+                EarlierEndCheck::Fits => "it has the end that was signed before",
+                EarlierEndCheck::Missing => "it had no signed end",
+                EarlierEndCheck::Contradicts => "it lacks the end that was signed before",
             };
             // The next line says that there is a signed end, so there must be one first.
             sign_last_line(&mut signed)?;
-            self.record(&format!("node/{node}"), FIRST_SIGNATURE, outcome);
+            self.record(&format!("node/{node}"), FIRST_SIGNATURE_ACTION, outcome);
         }
         sign_last_line(&mut signed)?;
         Ok(true)
@@ -211,7 +211,7 @@ impl AuditLog {
         if let Some(earlier) = newest.filter(|newest| *newest != path) {
             sync(&earlier)?;
         }
-        let earlier_lines = if path.exists() { read_to_continue(&path)? } else { Vec::new() };
+        let earlier_lines = if path.exists() { read_before_append(&path)? } else { Vec::new() };
         let lines = earlier_lines.iter().filter(|byte| **byte == b'\n').count() as u64;
         let file = OpenOptions::new().append(true).create(true).open(&path)?;
         Ok(DayFile { day, file, lines })
@@ -234,7 +234,7 @@ fn sync(path: &Path) -> std::io::Result<()> {
 
 /// Reads a day's file before appending to it. A file with unreadable sectors is kept as evidence, and
 /// replaced by a copy whose hash chain breaks at the lost lines.
-fn read_to_continue(day: &Path) -> std::io::Result<Vec<u8>> {
+fn read_before_append(day: &Path) -> std::io::Result<Vec<u8>> {
     let salvaged = files::salvage(day)?;
     if salvaged.has_lost_bytes {
         let evidence = day.with_extension(format!("unreadable-{}", clock::now().0));
@@ -248,7 +248,7 @@ fn read_to_continue(day: &Path) -> std::io::Result<Vec<u8>> {
 /// Removes a last line that a power failure has cut off. Returns the hash of the last complete line.
 fn recover_last_hash(folder: &Path) -> std::io::Result<Option<TreeHash>> {
     for day in day_files(folder)?.into_iter().rev() {
-        let bytes = read_to_continue(&day)?;
+        let bytes = read_before_append(&day)?;
         let end = bytes.iter().rposition(|byte| *byte == b'\n').map_or(0, |end| end + 1);
         if end < bytes.len() {
             OpenOptions::new().write(true).open(&day)?.set_len(end as u64)?;
@@ -298,8 +298,8 @@ pub fn read(data_dir: &Path) -> Result<(Vec<String>, Option<String>), Fault> {
 
 /// True if a line says that the node has signed the audit log.
 pub fn mentions_signature(line: &str) -> bool {
-    line.contains(FIRST_SIGNATURE)
-        && serde_json::from_str::<Value>(line).is_ok_and(|line| line["what"] == FIRST_SIGNATURE)
+    line.contains(FIRST_SIGNATURE_ACTION)
+        && serde_json::from_str::<Value>(line).is_ok_and(|line| line["what"] == FIRST_SIGNATURE_ACTION)
 }
 
 #[cfg(test)]

@@ -14,42 +14,42 @@ const MAX_AHEAD_MS: u64 = 60_000;
 
 /// What backup services have confirmed.
 #[derive(Debug)]
-pub(crate) struct Confirmations {
+pub(crate) struct BackupConfirmations {
     /// A stored and verified backup, whoever made it.
-    pub backup: LastTime,
+    pub backup: PersistedTime,
     /// A successful run of the national service.
-    pub archive: LastTime,
+    pub archive: PersistedTime,
     /// A successful run of the service of this node's province.
-    pub provincial_archive: LastTime,
+    pub provincial_archive: PersistedTime,
     /// A run of the national service at which a test restore was overdue.
-    pub overdue_test: LastTime,
+    pub overdue_test: PersistedTime,
 }
 
-impl Confirmations {
+impl BackupConfirmations {
     /// Reads the times that the node knew when it stopped.
-    pub(crate) fn open(data_dir: &Path) -> Confirmations {
-        Confirmations {
-            backup: LastTime::open(data_dir.join("last-backup")),
-            archive: LastTime::open(data_dir.join("last-archive")),
-            provincial_archive: LastTime::open(data_dir.join("last-provincial-archive")),
-            overdue_test: LastTime::open(data_dir.join("last-overdue-test")),
+    pub(crate) fn open(data_dir: &Path) -> BackupConfirmations {
+        BackupConfirmations {
+            backup: PersistedTime::open(data_dir.join("last-backup")),
+            archive: PersistedTime::open(data_dir.join("last-archive")),
+            provincial_archive: PersistedTime::open(data_dir.join("last-provincial-archive")),
+            overdue_test: PersistedTime::open(data_dir.join("last-overdue-test")),
         }
     }
 }
 
 /// A time in milliseconds since 1970, with its file.
 #[derive(Debug)]
-pub(crate) struct LastTime {
+pub(crate) struct PersistedTime {
     file: PathBuf,
     /// Zero if there is none.
     at_ms: AtomicU64,
 }
 
-impl LastTime {
-    fn open(file: PathBuf) -> LastTime {
+impl PersistedTime {
+    fn open(file: PathBuf) -> PersistedTime {
         // Without the file, the other nodes may still know the time.
         let known = fs::read_to_string(&file).ok().and_then(|text| text.parse().ok());
-        LastTime { file, at_ms: AtomicU64::new(known.unwrap_or(0)) }
+        PersistedTime { file, at_ms: AtomicU64::new(known.unwrap_or(0)) }
     }
 
     pub(crate) fn at(&self) -> Option<Stamp> {
@@ -80,13 +80,13 @@ mod tests {
     #[test]
     fn the_newest_possible_time_counts_and_is_remembered() {
         let dir = tempfile::tempdir().expect("a folder");
-        let known = Confirmations::open(dir.path()).backup;
+        let known = BackupConfirmations::open(dir.path()).backup;
         known.learn(Stamp(0), Stamp(100));
         assert_eq!(known.at(), None);
         known.learn(Stamp(1 << 40), Stamp(1 << 40));
         for at in [70, 60, 1 << 40] {
             known.learn(Stamp(at), Stamp(100));
         }
-        assert_eq!(Confirmations::open(dir.path()).backup.at(), Some(Stamp(70)));
+        assert_eq!(BackupConfirmations::open(dir.path()).backup.at(), Some(Stamp(70)));
     }
 }

@@ -109,7 +109,7 @@ impl LimitedRoutes {
                 }
                 bytes.extend_from_slice(&chunk);
                 if !body.is_end_stream() {
-                    _permit = Some(self.buffers.try_acquire(origin, length).ok_or_else(buffers_full)?);
+                    _permit = Some(self.buffers.try_acquire(origin, length).ok_or_else(buffer_budget_error)?);
                 }
             }
             let message = format!("the body has more than {max_bytes} bytes");
@@ -164,7 +164,10 @@ impl LimitedRoutes {
             service.is_some_and(|service| service.methods().any(|method| method.name() == name))
         });
         if !path.ends_with("/Status") {
-            log.record_forbidden(&identity.with_serial(), if is_known { path } else { "an unknown method" });
+            log.record_forbidden(
+                &identity.name_and_serial(),
+                if is_known { path } else { "an unknown method" },
+            );
         }
     }
 
@@ -224,7 +227,7 @@ impl Service<http::Request<Body>> for LimitedRoutes {
         }
         if let Some(mut identity) = identity {
             if let Some(node) = self.node {
-                identity = identity.within_method(path, node);
+                identity = identity.narrowed_to_method(path, node);
             }
             if let Err(refused) = identity.require_person(path, request.headers()) {
                 return Box::pin(std::future::ready(Ok(refused.into_http())));
@@ -262,7 +265,7 @@ impl Service<http::Request<Body>> for LimitedRoutes {
                 let is_refused = frame.data_ref().is_some_and(|bytes| bytes.len() > SMALL_BYTES)
                     && answers.as_ref().is_some_and(|answers| !answers.has_room(origin))
                     && is_single_answer(method.path());
-                if is_refused { refusal_as_trailers(&answers_full()) } else { frame }
+                if is_refused { refusal_as_trailers(&answer_budget_error()) } else { frame }
             };
             Ok(response.map(|body| Body::new(body.map_frame(admit))))
         })
@@ -270,7 +273,7 @@ impl Service<http::Request<Body>> for LimitedRoutes {
 }
 
 /// The error for overload: the budget for answers has no room for a client.
-pub(crate) fn answers_full() -> Status {
+pub(crate) fn answer_budget_error() -> Status {
     status::status(Reason::Overloaded, "too many long answers are being read")
 }
 
@@ -354,7 +357,7 @@ impl FramePosition {
 }
 
 /// The error for overload: partly received messages have used up the memory budget.
-fn buffers_full() -> Status {
+fn buffer_budget_error() -> Status {
     status::status(Reason::Overloaded, "too many messages are arriving at the same time")
 }
 
@@ -427,7 +430,8 @@ impl RequestBody {
                 let message = format!("the message is too large: {length} bytes, at most {max_bytes}");
                 return Err(status::status(Reason::MessageTooLarge, &message));
             }
-            self.permit = Some(self.buffers.try_acquire(self.origin, length).ok_or_else(buffers_full)?);
+            self.permit =
+                Some(self.buffers.try_acquire(self.origin, length).ok_or_else(buffer_budget_error)?);
         }
         self.deadline.get_or_insert_with(|| Instant::now() + MESSAGE_TIMEOUT);
         Ok(())

@@ -52,7 +52,7 @@ mod sessions;
 mod tls;
 mod unread;
 
-pub(crate) use admission::{LimitedRoutes, answers_full};
+pub(crate) use admission::{LimitedRoutes, answer_budget_error};
 pub(crate) use budget::{Budget, GroupQueues, Origin, Permit, RateLimiter};
 pub(crate) use connection::Connection;
 pub(crate) use http::serve;
@@ -80,7 +80,7 @@ use tokio_util::either::Either;
 /// The maximum number of connections from clients, if the process may open enough files.
 const MAX_CLIENT_CONNECTIONS: usize = 8_192;
 /// A node warns if it has room for fewer connections from clients.
-const FEW_CLIENT_CONNECTIONS: usize = 4_096;
+const CLIENT_LIMIT_WARNING_THRESHOLD: usize = 4_096;
 /// The maximum number of connections from other nodes, if the process may open enough files. Each of the 31
 /// other nodes has three.
 const MAX_PEER_CONNECTIONS: usize = 1_024;
@@ -101,7 +101,7 @@ impl ConnectionLimits {
         let files = getrlimit(Resource::Nofile).current;
         let count = files.and_then(|files| usize::try_from(files).ok());
         let limits = ConnectionLimits::within(count.unwrap_or(usize::MAX));
-        if limits.clients < FEW_CLIENT_CONNECTIONS {
+        if limits.clients < CLIENT_LIMIT_WARNING_THRESHOLD {
             tracing::warn!(
                 files,
                 clients = limits.clients,
@@ -124,7 +124,7 @@ impl ConnectionLimits {
 
 /// Raises the soft limit of open files to the hard limit. Most services start with a soft limit of
 /// 1024, which is only meant for programs that use `select`.
-pub fn raise_open_files() {
+pub fn raise_open_file_limit() {
     let limit = getrlimit(Resource::Nofile);
     // If the system refuses, `ConnectionLimits` uses the limit as it is.
     setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, maximum: limit.maximum }).ok();
@@ -238,7 +238,7 @@ impl Acceptor {
 
     /// Charges a connection to its certificate instead of its address. Closes it if the holder or its group has too
     /// many.
-    fn count_by_certificate(&mut self, connection: Connection) -> Option<Connection> {
+    fn charge_to_certificate(&mut self, connection: Connection) -> Option<Connection> {
         let ConnectionInfo { origin, identity: Identity::Named(_) } = connection.info else {
             return Some(connection);
         };
@@ -252,7 +252,7 @@ impl Acceptor {
     /// Returns the connection of a finished handshake, or logs why there is none.
     fn finish_handshake(&mut self, finished: Result<Handshake, JoinError>) -> Option<Connection> {
         match finished {
-            Ok(Ok(connection)) => self.count_by_certificate(connection?),
+            Ok(Ok(connection)) => self.charge_to_certificate(connection?),
             Ok(Err(HandshakeError { from, error })) => {
                 let error = error.to_string();
                 if let Some(times) = self.handshake_failures.record((from, error.clone())) {

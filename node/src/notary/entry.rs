@@ -42,11 +42,11 @@ impl DecidedEntry {
     }
 
     pub(crate) fn leaf(&self) -> EntryLeaf {
-        leaf_over(self.index, self.time_ms, &self.hashes())
+        leaf_from_hashes(self.index, self.time_ms, &self.hashes())
     }
 }
 
-fn leaf_over(index: u64, time_ms: u64, hashes: &[TreeHash]) -> EntryLeaf {
+fn leaf_from_hashes(index: u64, time_ms: u64, hashes: &[TreeHash]) -> EntryLeaf {
     let decisions = hashes.len() as u64;
     let Ok(root) = tree::root(hashes, decisions);
     EntryLeaf { index, time_ms, decisions, root }
@@ -61,7 +61,7 @@ fn leaf_of(record: &JournalRecord) -> Result<EntryLeaf, Fault> {
         wire::append_decision(transaction, answer, &mut message);
         leaf_hash(&message)
     };
-    Ok(leaf_over(record.index, record.stamp, &decisions(record)?.map(hash).collect::<Vec<_>>()))
+    Ok(leaf_from_hashes(record.index, record.stamp, &decisions(record)?.map(hash).collect::<Vec<_>>()))
 }
 
 /// The hashes of the leaves for a page of the journal, which begins at the log index `next`. Each entry is

@@ -1,6 +1,6 @@
 //! Evidence that two nodes have signed different histories of the ledger.
 
-use super::OwnHead;
+use super::NodeSignedHead;
 use crate::raft::NodeId;
 use client::proof::WitnessKey;
 use parking_lot::Mutex;
@@ -20,7 +20,7 @@ pub(crate) enum Comparison {
 }
 
 /// Compares the heads of two nodes.
-pub(crate) fn compare(node: NodeId, ours: &OwnHead, theirs: &OwnHead) -> Comparison {
+pub(crate) fn compare(node: NodeId, ours: &NodeSignedHead, theirs: &NodeSignedHead) -> Comparison {
     let key = theirs.key.parse::<WitnessKey>().ok().filter(|key| key.node() == Some(node));
     let has_signed = |key: WitnessKey| {
         let mut signatures = theirs.signed.signatures.iter();
@@ -61,10 +61,10 @@ impl Evidence {
     }
 
     /// Keeps two heads that contradict each other from this log index on.
-    pub(crate) fn store(&self, node: NodeId, index: u64, ours: &OwnHead, theirs: &OwnHead) {
+    pub(crate) fn store(&self, node: NodeId, index: u64, ours: &NodeSignedHead, theirs: &NodeSignedHead) {
         tracing::error!(node, index, "another node has signed another history");
         let path = self.dir.join(format!("{node}-{index}"));
-        let text = [ours, theirs].map(|OwnHead { signed, key }| format!("{key}\n{signed}")).join("\n");
+        let text = [ours, theirs].map(|NodeSignedHead { signed, key }| format!("{key}\n{signed}")).join("\n");
         let stored = files::make_dir(&self.dir).and_then(|()| files::replace(&path, text.as_bytes()));
         if let Err(fault) = stored {
             tracing::error!(%fault, text, "the evidence cannot be stored");
@@ -78,11 +78,11 @@ mod tests {
     use super::*;
     use client::proof::{SignedHead, TreeHead, WitnessSecret};
 
-    fn signed(node: NodeId, root: u8) -> OwnHead {
+    fn signed(node: NodeId, root: u8) -> NodeSignedHead {
         let secret = WitnessSecret::new("gongji/test", node, &[7; 32]);
         let head = TreeHead { origin: "gongji/test".into(), size: 9, root: [root; 32] };
         let signatures = vec![secret.sign(&head, 1)];
-        OwnHead { signed: SignedHead { head, signatures }, key: secret.key().to_string() }
+        NodeSignedHead { signed: SignedHead { head, signatures }, key: secret.key().to_string() }
     }
 
     #[test]

@@ -34,7 +34,7 @@ pub(crate) use tree_files::root_of_ends;
 use crate::health::audit_log::SECRET_FILE;
 use crate::offline::backup::first_index;
 use crate::raft::NodeId;
-use crate::trust::sender_signature::SignatureCheck;
+use crate::trust::sender_signature::SignatureVerifier;
 use background::Background;
 use client::proof::tree::{self, TreeHash};
 use client::proof::{EntryLeaf, SignedHead, TreeHead, WitnessKey, WitnessSecret, origin};
@@ -75,7 +75,7 @@ pub(crate) struct Notary {
     background: Background,
     /// A caller waits for the log entries before this index, so they are hashed at normal priority.
     urgent_until: watch::Sender<u64>,
-    seals: Option<Arc<SignatureCheck>>,
+    seals: Option<Arc<SignatureVerifier>>,
     /// Locked for a few reads and writes of files, never in a task of the runtime.
     tree: Mutex<Option<Tree>>,
     /// The number of leaves.
@@ -136,7 +136,7 @@ impl Notary {
     pub(crate) fn start(
         node: NodeId,
         state: State,
-        seals: Option<Arc<SignatureCheck>>,
+        seals: Option<Arc<SignatureVerifier>>,
     ) -> Result<Notary, Fault> {
         let dir = state.dir().join("tree");
         let background = Background::start().map_err(|error| Fault::io("start thread", &dir, error))?;
@@ -295,7 +295,7 @@ impl Notary {
 
         // A key that does not fit the last signature was damaged or replaced.
         let secret = WitnessSecret::new(&origin, self.node, &seed);
-        let own = |signed| OwnHead { signed, key: secret.key().to_string() };
+        let own = |signed| NodeSignedHead { signed, key: secret.key().to_string() };
         if signed.clone().map(own).is_some_and(|own| compare(self.node, &own, &own) == Comparison::Unsigned) {
             let damage = Fault::corrupt(
                 self.state.dir().join(SECRET_FILE).display(),
@@ -386,7 +386,7 @@ impl Notary {
             let content = entry::decode_content(record)?;
             if record.index >= unsigned_from
                 && let Some(seals) = &seals
-                && let Err(reason) = seals.check_decided(record.index, content, &record.answers)
+                && let Err(reason) = seals.check_applied_entry(record.index, content, &record.answers)
             {
                 tracing::error!(
                     index = record.index,
@@ -418,29 +418,29 @@ impl Notary {
 
     /// Signs the root over this many leaves, or over more if this node has signed more before. None if the
     /// tree is smaller, or has an entry without a valid sender signature.
-    pub(crate) async fn sign(self: &Arc<Self>, size: u64) -> Result<Option<OwnHead>, Fault> {
+    pub(crate) async fn sign(self: &Arc<Self>, size: u64) -> Result<Option<NodeSignedHead>, Fault> {
         self.with_tree(move |tree, notary| {
             let key = tree.secret.key().to_string();
             if let Some(signed) = tree.signed.clone().filter(|signed| signed.head.size >= size) {
-                return Ok(Some(OwnHead { signed, key }));
+                return Ok(Some(NodeSignedHead { signed, key }));
             }
             let is_unsigned =
                 notary.unsealed.lock().as_ref().is_some_and(|entry| entry.index < notary.log_index(size));
             if tree.files.size() < size || is_unsigned {
                 return Ok(None);
             }
-            match notary.sign_new(tree, size) {
+            match notary.sign_new_head(tree, size) {
                 Err(Fault::Io { step: READ_STEP, source, .. }) if host::is_unreadable(&source) => {
                     notary.rebuild(tree, files::UNREADABLE).map(|()| None)
                 }
-                signed => Ok(Some(OwnHead { signed: signed?, key })),
+                signed => Ok(Some(NodeSignedHead { signed: signed?, key })),
             }
         })
         .await
     }
 
     /// Signs a new head, after checking that the tree still has the root of the last one.
-    fn sign_new(&self, tree: &mut Tree, size: u64) -> Result<SignedHead, Fault> {
+    fn sign_new_head(&self, tree: &mut Tree, size: u64) -> Result<SignedHead, Fault> {
         let io_fault = |error| Fault::io(READ_STEP, &self.dir, error);
         if let Some(SignedHead { head, .. }) = &tree.signed {
             let ours = match tree::root(&tree.files, head.size) {
@@ -592,7 +592,7 @@ pub(crate) enum Inclusion {
 
 /// A head with the signature of one node, and the node's public key.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct OwnHead {
+pub(crate) struct NodeSignedHead {
     pub(crate) signed: SignedHead,
     pub(crate) key: String,
 }

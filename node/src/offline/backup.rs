@@ -53,7 +53,7 @@ use crate::offline::data_dir::DataDir;
 use crate::raft::log::{LogSettings, LogStore};
 use crate::raft::types::founding_membership;
 use crate::raft::{Member, NodeId};
-use crate::trust::revocations::{RECEIVED_LISTS, restore_lists};
+use crate::trust::revocations::{RECEIVED_LISTS, restore_revocation_lists};
 use bytes::Bytes;
 use host::clock;
 use host::fault::Fault;
@@ -149,7 +149,7 @@ impl RestorePlan {
             match read_archive(path, visit) {
                 // A restore to an earlier time does not need this archive.
                 Err(Fault::Corrupt { .. }) if is_passed => {}
-                read => read.map_err(|fault| stop_before_damage(fault, head.from - 1))?,
+                read => read.map_err(|fault| with_restore_until_hint(fault, head.from - 1))?,
             }
         }
         Ok(found)
@@ -324,7 +324,7 @@ pub fn rebuild(plan: &RestorePlan, dir: &Path) -> Result<State, Fault> {
             let applied = state.apply(Entry { log: LogId { term, node, index }, membership: None, batch });
             applied.map(drop).map_err(|fault| explain_mismatch(fault, head, reached))
         })
-        .map_err(|fault| stop_before_damage(fault, reached))?;
+        .map_err(|fault| with_restore_until_hint(fault, reached))?;
         let digest = hex::encode(state.applied().digest);
         if head.until <= plan.until && !head.digest.is_empty() && head.digest != digest {
             let what = format!("its entries lead to digest {digest}, but its head names {}", head.digest);
@@ -337,7 +337,7 @@ pub fn rebuild(plan: &RestorePlan, dir: &Path) -> Result<State, Fault> {
 }
 
 /// Adds a hint to the fault of a damaged archive: restore only up to `reached`.
-fn stop_before_damage(fault: Fault, reached: u64) -> Fault {
+fn with_restore_until_hint(fault: Fault, reached: u64) -> Fault {
     match fault {
         Fault::Corrupt { place, what, .. } => {
             Fault::corrupt(place, what, format!("restore to the index before it: --until {reached}"))
@@ -422,7 +422,7 @@ fn bootstrap(
         let what = format!("node {node} was removed from the old cluster");
         return Err(Fault::config(what, "--node with an id that no node has had"));
     }
-    restore_lists(&restrictions.revocation_lists, &data_dir.path)?;
+    restore_revocation_lists(&restrictions.revocation_lists, &data_dir.path)?;
     let removed = restrictions.removed_nodes.into_iter().collect();
     let membership = Some(founding_membership(log, node, member, removed, panicked));
     state.apply(Entry { log, membership, batch: None })?;

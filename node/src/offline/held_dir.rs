@@ -6,11 +6,11 @@ use std::sync::Arc;
 
 /// A data directory that several tasks use, until the node stops and releases its lock.
 #[derive(Clone)]
-pub(crate) struct HeldDir(Arc<Mutex<Option<DataDir>>>);
+pub(crate) struct SharedDataDir(Arc<Mutex<Option<DataDir>>>);
 
-impl HeldDir {
-    pub fn new(data_dir: DataDir) -> HeldDir {
-        HeldDir(Arc::new(Mutex::new(Some(data_dir))))
+impl SharedDataDir {
+    pub fn new(data_dir: DataDir) -> SharedDataDir {
+        SharedDataDir(Arc::new(Mutex::new(Some(data_dir))))
     }
 
     /// Works with the directory, which is not released meanwhile. None if the node has stopped.

@@ -7,14 +7,14 @@ use state::Reader;
 use std::sync::{Arc, OnceLock};
 
 /// Caches the restore that created this cluster, because every answer names it.
-pub(crate) struct OwnRestore {
+pub(crate) struct LastRestoreCache {
     pool: Arc<ConnectionPool>,
     known: OnceLock<Option<LastRestore>>,
 }
 
-impl OwnRestore {
-    pub fn new(pool: Arc<ConnectionPool>) -> OwnRestore {
-        OwnRestore { pool, known: OnceLock::new() }
+impl LastRestoreCache {
+    pub fn new(pool: Arc<ConnectionPool>) -> LastRestoreCache {
+        LastRestoreCache { pool, known: OnceLock::new() }
     }
 
     /// The restore. None if there was none, or while the node has not caught up to the restored state.

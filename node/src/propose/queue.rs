@@ -13,7 +13,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 
 /// The number of a lane's entries that may always be in flight. Measured with 256 callers on two cores: 29.2, 31.1, 29.7
 /// and 29.2 thousand transactions a second with 1, 2, 4 and 8.
-const USUAL_ENTRIES: usize = 2;
+const BASE_ENTRIES_IN_FLIGHT: usize = 2;
 /// The maximum number of bytes of transactions in one log entry, roughly.
 const MAX_GROUP_BYTES: usize = 512 << 10;
 /// The maximum number of submissions that may wait. Further ones are refused with [`ProposeError::Overloaded`].
@@ -138,9 +138,9 @@ impl Batcher {
         let lane = self.lane;
         // Payments wait for all bulk entries in flight, so keep those few.
         let pipeline = if lane == Lane::Bulk {
-            Pipeline::fixed(USUAL_ENTRIES)
+            Pipeline::fixed(BASE_ENTRIES_IN_FLIGHT)
         } else {
-            Pipeline::adaptive(USUAL_ENTRIES)
+            Pipeline::adaptive(BASE_ENTRIES_IN_FLIGHT)
         };
         // A follower forwards groups of the maximum size, because the leader splits them.
         let max_len = || if forwarder.consensus.leads() { control.max_entry_len(lane) } else { BATCH_MAX };

@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
 /// The error message for a transaction that would panic.
-pub(crate) const MEETS_BUG: &str = "meets a bug in this version of the ledger, and has no effect: tell the operators, and send it again after their upgrade";
+pub(crate) const WOULD_PANIC_MESSAGE: &str = "meets a bug in this version of the ledger, and has no effect: tell the operators, and send it again after their upgrade";
 
 /// Finds the transactions whose rules panic.
 pub(crate) struct Screening {

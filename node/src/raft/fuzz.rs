@@ -137,7 +137,7 @@ fn fuzz_memberships() {
     let samples = [MembershipRecord::default(), formed, left].iter().map(codec::encode).collect();
     let format = format("membership", "--lib fuzz_memberships", samples);
     fuzz::run(&format, |bytes| {
-        match types::membership_from(bytes).and_then(|_| MembershipRecord::decode(bytes)) {
+        match types::decode_membership(bytes).and_then(|_| MembershipRecord::decode(bytes)) {
             Ok(record) => Decoded::Equivalent(codec::encode(&record)),
             Err(error) => Decoded::Refused(error.to_string()),
         }

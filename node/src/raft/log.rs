@@ -139,7 +139,7 @@ impl LogStore {
         let failed = |source| fault_of(dir, source);
         // The folder itself must be durable before a vote is. raft-log only syncs the files inside.
         files::make_dir(dir)?;
-        refuse_emptied_files(dir)?;
+        check_no_empty_files(dir)?;
         let config = settings.to_raft_log(dir);
         let mut log = raft_log::RaftLog::<StoredTypes>::open(Arc::new(config)).map_err(failed)?;
 
@@ -155,7 +155,7 @@ impl LogStore {
             }
         }
 
-        refuse_lost_beginning(dir, &log)?;
+        check_first_entry_exists(dir, &log)?;
 
         // Unsynced records from before the restart are readable, and would be mistaken for durable.
         files::sync_tree(dir)?;
@@ -163,7 +163,7 @@ impl LogStore {
         vote_copy.reconcile(dir, log.log_state().vote().map(|vote| vote.0))?;
         let synced_mark = SyncedMark::next_to(dir);
         if let Some(synced) =
-            synced_mark.read()?.filter(|synced| synced_mark::has_lost(promise_of(&log), *synced))
+            synced_mark.read()?.filter(|synced| synced_mark::has_lost_synced_entry(promise_of(&log), *synced))
         {
             let what = format!("entry {} was synced, but the end of the log is lost", synced.index);
             return Err(Fault::corrupt(dir.display(), what, state::salvage::DAMAGED_SNAPSHOT_HINT));
@@ -195,12 +195,14 @@ impl LogStore {
     ) -> Result<(), Fault> {
         let store = LogStore::open(dir, node, settings)?;
         let vote = VoteBytes { term: last_applied.term, node: last_applied.node, committed: false };
-        store.write_start(vote, last_applied).map_err(|e| Fault::io("write the Raft log", dir, e))?;
+        store
+            .write_initial_records(vote, last_applied)
+            .map_err(|e| Fault::io("write the Raft log", dir, e))?;
         store.vote_copy.write(vote)
     }
 
     /// Writes the first records of a log that begins after a committed entry, and waits for their sync.
-    fn write_start(&self, vote: VoteBytes, last_applied: LogId) -> io::Result<()> {
+    fn write_initial_records(&self, vote: VoteBytes, last_applied: LogId) -> io::Result<()> {
         let mut log = self.log.write();
         log.save_vote(StoredVote(vote))?;
         log.purge(StoredLogId(last_applied))?;
@@ -223,7 +225,11 @@ impl LogStore {
         const NEWEST_ENTRIES: u64 = 16;
         let log = self.log.read();
         let last = log.log_state().last().map_or(0, |id| id.0.index);
-        if last.saturating_sub(from) < NEWEST_ENTRIES { read(&log) } else { host::may_hang(|| read(&log)) }
+        if last.saturating_sub(from) < NEWEST_ENTRIES {
+            read(&log)
+        } else {
+            host::run_blocking_in_place(|| read(&log))
+        }
     }
 
     /// Passes on the result of a read, and records an error as this log's fault. An error stops consensus, and
@@ -264,7 +270,7 @@ impl LogStore {
     fn flush(&self, log: LogGuard<'_>, on_flushed: SyncCallback) -> io::Result<()> {
         *self.progress.promise.lock() = promise_of(&log);
         let on_flushed = match &self.group_commit {
-            Some(group) => group.take_along(on_flushed),
+            Some(group) => group.piggyback(on_flushed),
             None => on_flushed,
         };
         host::sync_log(
@@ -310,7 +316,7 @@ fn fault_of(dir: &Path, source: io::Error) -> Fault {
 
 /// Fails on an empty log file, at which raft-log would panic or start anew, preventing the repair. A crash
 /// may leave the last file empty, but not the only file of a node that has voted.
-fn refuse_emptied_files(dir: &Path) -> Result<(), Fault> {
+fn check_no_empty_files(dir: &Path) -> Result<(), Fault> {
     let files = salvage::log_files(dir)?;
     let may_end_empty = files.len() > 1 || !matches!(VoteCopy::next_to(dir).read(), Ok(Some(_)));
     for file in files.iter().rev().skip(may_end_empty.into()) {
@@ -323,7 +329,7 @@ fn refuse_emptied_files(dir: &Path) -> Result<(), Fault> {
 }
 
 /// Fails if the log's first file, or the record of its purge, is lost. raft-log does not check this.
-fn refuse_lost_beginning(dir: &Path, log: &raft_log::RaftLog<StoredTypes>) -> Result<(), Fault> {
+fn check_first_entry_exists(dir: &Path, log: &raft_log::RaftLog<StoredTypes>) -> Result<(), Fault> {
     let state = log.log_state();
     let first = state.purged().map_or(0, |id| id.0.index) + 1;
     if state.last().is_some_and(|last| last.0.index >= first) && log.read(first, first + 1).next().is_none() {
@@ -351,7 +357,7 @@ fn write(mut log: LogGuard<'_>, synced: Option<SyncCallback>) -> io::Result<()> 
 
 type LogGuard<'a> = parking_lot::RwLockWriteGuard<'a, raft_log::RaftLog<StoredTypes>>;
 
-fn with_batch(mut entry: Entry, convert: fn(&Batch) -> Batch) -> Entry {
+fn map_batch(mut entry: Entry, convert: fn(&Batch) -> Batch) -> Entry {
     if let EntryPayload::Normal(batch) = &mut entry.payload {
         *batch = convert(batch);
     }
@@ -382,7 +388,7 @@ impl RaftLogReader<TypeConfig> for LogStore {
             let mut entries = Vec::new();
             for read in log.read(range.start, range.end) {
                 let (_, StoredEntry(entry)) = self.record_read_error(read)?;
-                entries.push(with_batch(entry, Batch::upgrade));
+                entries.push(map_batch(entry, Batch::upgrade));
             }
             Ok(entries)
         })
@@ -404,7 +410,7 @@ impl RaftLogReader<TypeConfig> for LogStore {
                     break;
                 }
                 bytes += entry_size(&entry);
-                entries.push(with_batch(entry, Batch::upgrade));
+                entries.push(map_batch(entry, Batch::upgrade));
                 if bytes >= MAX_READ_BYTES {
                     break;
                 }
@@ -488,7 +494,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
             bytes += entry_size(&entry);
             let id = types::from_raft_log_id(&entry.log_id());
             // The cache keeps only the bytes of a batch, because its limit counts only those.
-            (StoredLogId(id), StoredEntry(with_batch(entry, Batch::without_decoded)))
+            (StoredLogId(id), StoredEntry(map_batch(entry, Batch::without_decoded)))
         }))?;
 
         let sync_times = self.sync_times.clone();

@@ -20,7 +20,7 @@ use super::transport::ConnectionPool;
 use super::types::{Member, NodeId};
 use crate::health::start_progress::{Phase, StartProgress};
 use host::fault::Fault;
-use peers::{Loan, PeerLog, Refusal};
+use peers::{FetchedEntries, PeerLog, Refusal};
 use state::{Applied, LogId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -234,7 +234,7 @@ impl<'a> LogRepair<'a> {
             let mut unasked =
                 lenders.iter().filter(|node| !asked.contains(*node) && !failures.silent.contains(*node));
             let Some(&node) = unasked.next() else {
-                return Ok(self.without_hole(chain, *hole.end(), lenders, failures));
+                return Ok(self.handle_unfilled_gap(chain, *hole.end(), lenders, failures));
             };
             asked.insert(node);
             self.progress.enter(Phase::FetchingEntries { missing: chain.missing_count() });
@@ -251,7 +251,8 @@ impl<'a> LogRepair<'a> {
         failures: &mut Failures,
     ) -> Result<(), Fault> {
         let wanted = *hole.start()..=hole.end().saturating_add(1);
-        let Some(Loan { runs, purged }) = peers::borrow(self.pool, node, &self.peers[&node], wanted).await
+        let Some(FetchedEntries { runs, purged }) =
+            peers::borrow(self.pool, node, &self.peers[&node], wanted).await
         else {
             failures.silent.insert(node);
             return Ok(());
@@ -269,12 +270,13 @@ impl<'a> LogRepair<'a> {
                 continue;
             }
             let log = self.log.clone();
-            self.borrowed.push(host::blocking(move || log.store_borrowed(run.previous, run.entries)).await??);
+            self.borrowed
+                .push(host::blocking(move || log.store_fetched_entries(run.previous, run.entries)).await??);
         }
         Ok(())
     }
 
-    fn is_patient(&self) -> bool {
+    fn may_wait_for_peers(&self) -> bool {
         self.started.elapsed() < PATIENCE
     }
 
@@ -283,7 +285,7 @@ impl<'a> LogRepair<'a> {
     }
 
     /// The result of an attempt in which no peer could fill a gap in `chain`.
-    fn without_hole(
+    fn handle_unfilled_gap(
         &self,
         chain: Chain,
         hole_end: u64,
@@ -292,7 +294,7 @@ impl<'a> LogRepair<'a> {
     ) -> Attempt {
         let Failures { silent, purged } = failures;
         let have_all_answered = silent.is_empty() && lenders.len() == self.peers.len();
-        if !have_all_answered && self.is_patient() {
+        if !have_all_answered && self.may_wait_for_peers() {
             return Attempt::Lacking { silent: self.peers.keys().copied().collect() };
         }
         if hole_end < self.first_unapplied() {

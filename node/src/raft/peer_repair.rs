@@ -4,7 +4,7 @@
 //! fetches the entries of a damaged Raft log.
 
 use super::transport::{ConnectionPool, TrafficClass};
-use super::types::{Member, NodeId, membership_from};
+use super::types::{Member, NodeId, decode_membership};
 use bytes::Bytes;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
@@ -44,7 +44,7 @@ pub(crate) fn save_members(dir: &Path, members: &BTreeMap<NodeId, Member>) -> Re
 
 /// The members in the encoded membership of a state.
 pub(crate) fn members_of(membership: &[u8]) -> BTreeMap<NodeId, Member> {
-    let stored = membership_from(membership).unwrap_or_default();
+    let stored = decode_membership(membership).unwrap_or_default();
     stored.nodes().map(|(node, member)| (*node, member.clone())).collect()
 }
 
@@ -84,7 +84,7 @@ impl ConnectionPool {
     /// other threads may come to wait. So the request has a thread and connections of its own.
     pub(crate) fn fetch_part_blocking(&self, membership: &[u8], part: &PartId) -> Option<Vec<u8>> {
         let fetch = || self.fetch_part_in_own_runtime(membership, part);
-        host::may_hang(|| std::thread::scope(|scope| scope.spawn(fetch).join().ok()?))
+        host::run_blocking_in_place(|| std::thread::scope(|scope| scope.spawn(fetch).join().ok()?))
     }
 
     fn fetch_part_in_own_runtime(&self, membership: &[u8], part: &PartId) -> Option<Vec<u8>> {

@@ -61,7 +61,7 @@ impl StateMachine {
 pub(super) fn to_raft_snapshot(snapshot: Snapshot) -> io::Result<RaftSnapshot> {
     let meta = SnapshotMeta {
         last_log_id: snapshot.applied.log.map(types::to_raft_log_id),
-        last_membership: types::membership_from(&snapshot.applied.membership)?,
+        last_membership: types::decode_membership(&snapshot.applied.membership)?,
     };
     Ok(RaftSnapshot { meta, snapshot })
 }
@@ -90,7 +90,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
 
     async fn applied_state(&mut self) -> Result<(Option<RaftLogId>, StoredMembership), io::Error> {
         let applied = self.state.applied();
-        Ok((applied.log.map(types::to_raft_log_id), types::membership_from(&applied.membership)?))
+        Ok((applied.log.map(types::to_raft_log_id), types::decode_membership(&applied.membership)?))
     }
 
     async fn apply<S>(&mut self, entries: S) -> Result<(), io::Error>

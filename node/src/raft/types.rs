@@ -231,7 +231,7 @@ pub(crate) fn panicked_version(bytes: &[u8]) -> Option<String> {
 }
 
 /// Reads the membership from an encoded [`MembershipRecord`].
-pub(super) fn membership_from(bytes: &[u8]) -> Result<StoredMembership, InvalidData> {
+pub(super) fn decode_membership(bytes: &[u8]) -> Result<StoredMembership, InvalidData> {
     MembershipRecord::decode(bytes)?.current.into_stored()
 }
 
@@ -247,7 +247,7 @@ mod tests {
             let member = Member { peer: "a:1".into(), api: "a:2".into(), instance: [7; 16], eligibility };
             let bytes = founding_membership(log, 1, member.clone(), BTreeSet::new(), None);
             assert_eq!(bytes[0], version);
-            assert_eq!(membership_from(&bytes).expect("a membership").get_node(&1), Some(&member));
+            assert_eq!(decode_membership(&bytes).expect("a membership").get_node(&1), Some(&member));
         }
     }
 

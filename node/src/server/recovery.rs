@@ -30,12 +30,12 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 const ROUNDS_PER_WARNING: usize = 120;
 /// The number of rounds without a snapshot after which the node rechecks its own files, in case its disk has
 /// recovered. The number doubles each time, because a check may read the whole state.
-const FIRST_PATIENCE_ROUNDS: usize = 10;
-const MAX_PATIENCE_ROUNDS: usize = 600;
+const INITIAL_RECHECK_ROUNDS: usize = 10;
+const MAX_RECHECK_ROUNDS: usize = 600;
 /// The maximum number of repairs in one start. A disk that needs more is corrupting what is written to it.
 const MAX_REPAIRS: usize = 6;
 /// The repair method in the node's status, if a peer's snapshot was needed.
-const WITH_SNAPSHOT: &str = "mended with the snapshot of another node";
+const REPAIRED_FROM_SNAPSHOT: &str = "mended with the snapshot of another node";
 
 /// The contents of a node's data directory.
 pub(super) struct Storage {
@@ -46,7 +46,7 @@ pub(super) struct Storage {
 
 /// Opens and repairs the files.
 #[derive(Clone)]
-struct Opener {
+struct StorageOpener {
     dir: PathBuf,
     node: NodeId,
     state: StateSettings,
@@ -89,7 +89,7 @@ impl Storage {
         starting: &Arc<StartingNode>,
     ) -> Result<Storage, Fault> {
         let index_percent = starting.progress.index_percent.clone();
-        let opener = Opener {
+        let opener = StorageOpener {
             dir: data_dir.path.clone(),
             node: data_dir.node,
             state: StateSettings { cluster: data_dir.cluster(), index_percent, ..settings.state.clone() },
@@ -97,10 +97,10 @@ impl Storage {
             starting: starting.clone(),
         };
         let mut repairs = Vec::<Repair>::new();
-        let mut patience = FIRST_PATIENCE_ROUNDS;
+        let mut patience = INITIAL_RECHECK_ROUNDS;
         loop {
             let is_exhausted = repairs.len() == MAX_REPAIRS;
-            match opener.on_disk(Opener::open).await? {
+            match opener.on_disk(StorageOpener::open).await? {
                 OpenOutcome::Intact { state, log } => {
                     for repair in &repairs {
                         state.record_repair(&repair.damage, repair.method);
@@ -114,7 +114,7 @@ impl Storage {
                 }
                 OpenOutcome::Damaged(damage) => match opener.repair(&damage, patience).await? {
                     Some(method) => repairs.push(Repair { damage: damage.fault, method }),
-                    None => patience = MAX_PATIENCE_ROUNDS.min(patience * 2),
+                    None => patience = MAX_RECHECK_ROUNDS.min(patience * 2),
                 },
             }
         }
@@ -128,11 +128,11 @@ fn unrepairable(damage: Fault) -> Fault {
     Fault::corrupt(place, what, hint)
 }
 
-impl Opener {
+impl StorageOpener {
     /// Does some work on a thread that may block.
     async fn on_disk<T: Send + 'static>(
         &self,
-        work: impl FnOnce(&Opener) -> Result<T, Fault> + Send + 'static,
+        work: impl FnOnce(&StorageOpener) -> Result<T, Fault> + Send + 'static,
     ) -> Result<T, Fault> {
         let opener = self.clone();
         host::blocking(move || work(&opener)).await?
@@ -140,10 +140,10 @@ impl Opener {
 
     /// Opens the state, and shares it with the peers.
     fn open_state(&self) -> Result<State, Fault> {
-        self.starting.files.lend_state(None);
+        self.starting.files.share_state(None);
         let state = State::open(&self.dir, self.state.clone());
         self.state.index_percent.send_replace(None);
-        self.starting.files.lend_state(state.as_ref().ok().cloned());
+        self.starting.files.share_state(state.as_ref().ok().cloned());
         state
     }
 
@@ -163,9 +163,9 @@ impl Opener {
         // A log that opens is closed again after this statement, because a repair may replace its files.
         let opened = files.change_log(|| Ok(LogStore::open(&folder, self.node, self.log)))?;
         let (fault, state) = match (state, opened) {
-            (state, Err(fault)) => (self.damage_of_log(fault)?, state.ok()),
+            (state, Err(fault)) => (self.diagnose_log_failure(fault)?, state.ok()),
             (Err(damage), Ok(log)) => {
-                if state::salvage::replace_snapshots_by_log(&self.dir, log.purged_index())? {
+                if state::salvage::quarantine_damaged_snapshots(&self.dir, log.purged_index())? {
                     return Ok(OpenOutcome::Repaired(Repair {
                         damage,
                         method: "the snapshot was set aside",
@@ -189,10 +189,10 @@ impl Opener {
     }
 
     /// Returns the damage that keeps the log from opening. Fails with `refusal` if the cause is not damage.
-    fn damage_of_log(&self, refusal: Fault) -> Result<Fault, Fault> {
+    fn diagnose_log_failure(&self, refusal: Fault) -> Result<Fault, Fault> {
         let log = self.starting.files.log();
         state::files::damage_of(log.clone())?;
-        if !log.is_ok_and(|log| log.is_damaged() && !log.is_foreign_to(self.node)) {
+        if !log.is_ok_and(|log| log.is_damaged() && !log.belongs_to_other_node(self.node)) {
             return Err(refusal);
         }
         // raft-log drops the OS error code, so a bad sector is recognized as damage only here.
@@ -227,13 +227,13 @@ impl Opener {
                     {
                         let log = log.clone();
                         self.on_disk(move |opener| opener.install(&snapshot, &log)).await?;
-                        return Ok(Some(WITH_SNAPSHOT));
+                        return Ok(Some(REPAIRED_FROM_SNAPSHOT));
                     }
                 }
                 Round::NeedsState { index } => {
                     if let Some(snapshot) = self.fetch_snapshot(fault, Some(index), repair.peers()).await? {
                         self.on_disk(move |_| state::salvage::replace_snapshots_with(&snapshot)).await?;
-                        return Ok(Some(WITH_SNAPSHOT));
+                        return Ok(Some(REPAIRED_FROM_SNAPSHOT));
                     }
                 }
                 Round::Waiting => {}
@@ -241,7 +241,9 @@ impl Opener {
             rounds += 1;
             // A damaged log is reopened only if it has become intact, because reopening drops the fetched
             // entries.
-            if rounds % patience == 0 && (!log.is_damaged() || self.on_disk(Opener::is_log_intact).await?) {
+            if rounds % patience == 0
+                && (!log.is_damaged() || self.on_disk(StorageOpener::is_log_intact).await?)
+            {
                 return Ok(None);
             }
             if rounds % ROUNDS_PER_WARNING == 4 {
@@ -324,7 +326,7 @@ impl Opener {
         self.starting.progress.enter(Phase::FetchingSnapshot);
         // The snapshot's files arrive in the state's folders, so the state is closed.
         self.on_disk(|opener| {
-            opener.starting.files.lend_state(None);
+            opener.starting.files.share_state(None);
             state::salvage::seed_with_intact_parts(&opener.dir)
         })
         .await?;

@@ -3,12 +3,12 @@
 use super::recovery::Storage;
 use super::{Node, Settings};
 use crate::health::audit_log::AuditLog;
-use crate::health::last_backup::Confirmations;
+use crate::health::last_backup::BackupConfirmations;
 use crate::health::start_progress::Phase;
 use crate::listener::Sessions;
 use crate::notary::Notary;
-use crate::offline::held_dir::HeldDir;
-use crate::offline::own_restore::OwnRestore;
+use crate::offline::held_dir::SharedDataDir;
+use crate::offline::own_restore::LastRestoreCache;
 use crate::peers::Peers;
 use crate::propose::Proposer;
 use crate::raft::Consensus;
@@ -28,7 +28,7 @@ use crate::tasks::survey::Surveyor;
 use crate::tasks::tick::Ticker;
 use crate::tasks::warnings::Warnings;
 use crate::tasks::{Tasks, audit_log};
-use crate::trust::sender_signature::SignatureCheck;
+use crate::trust::sender_signature::SignatureVerifier;
 use host::fatal::FatalSignal;
 use host::fault::Fault;
 use std::sync::Arc;
@@ -69,7 +69,7 @@ pub(super) async fn assemble(
     }
 
     let seals =
-        settings.keyring.as_ref().map(|keyring| SignatureCheck::new(keyring, node, settings.seals_from));
+        settings.keyring.as_ref().map(|keyring| SignatureVerifier::new(keyring, node, settings.seals_from));
     let seals = seals.map(Arc::new);
     let notary = Arc::new(Notary::start(node, state.clone(), seals.clone())?);
 
@@ -79,9 +79,9 @@ pub(super) async fn assemble(
     let proposer = Proposer::start(consensus.clone(), pool.clone(), state.clone(), &fatal);
     let reads = Reads::start(consensus.clone(), pool.clone(), applied.clone(), &fatal);
     let peers = Arc::new(Peers::new(consensus.clone(), pool.clone()));
-    let data_dir = HeldDir::new(data_dir);
-    let restore = Arc::new(OwnRestore::new(pool.clone()));
-    let confirmed = Arc::new(Confirmations::open(&settings.data_dir));
+    let data_dir = SharedDataDir::new(data_dir);
+    let restore = Arc::new(LastRestoreCache::new(pool.clone()));
+    let confirmed = Arc::new(BackupConfirmations::open(&settings.data_dir));
 
     let health = Arc::new(Health {
         consensus: consensus.clone(),

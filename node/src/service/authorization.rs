@@ -4,7 +4,7 @@
 //! The permissions for methods are in `crate::trust::identity`, and are checked before a call arrives here.
 
 use super::activation::is_level_active;
-use crate::health::audit_log::LookKind;
+use crate::health::audit_log::AccessKind;
 use crate::listener::Origin;
 use crate::service::shared::Shared;
 use crate::trust::identity::Identity;
@@ -112,17 +112,17 @@ impl Viewer {
 
     /// Buffers an entry for the audit log that says whose records the viewer reads. The app needs none,
     /// because it shows persons only their own records.
-    pub(super) fn note_look(&self, shared: &Shared, kind: LookKind, subject: &str) {
+    pub(super) fn buffer_audit_entry(&self, shared: &Shared, kind: AccessKind, subject: &str) {
         if let Some(log) = &shared.audit_log
             && !self.identity.is_app()
         {
-            log.note_access(&self.identity.with_serial(), kind, subject);
+            log.note_access(&self.identity.name_and_serial(), kind, subject);
         }
     }
 
     /// Buffers a single audit log entry for a whole request, such as a list.
     pub(super) fn note_access(&self, shared: &Shared, subject: &str) {
-        self.note_look(shared, LookKind::Request, subject);
+        self.buffer_audit_entry(shared, AccessKind::Request, subject);
     }
 
     /// Writes an access to the audit log at once. The ledger must not be locked.
@@ -142,17 +142,17 @@ impl Viewer {
     pub(super) fn may_watch(&self, state: &State, caller: &Caller, position: Position) -> bool {
         let is_own = match caller {
             Caller::Person(person) => {
-                self.person.is_some_and(|represented| state.was_meant(represented, *person, position))
+                self.person.is_some_and(|represented| state.matches_person_at(represented, *person, position))
             }
             _ => true,
         };
-        self.identity.reads_everything() || (is_own && self.speaks_for(state, caller))
+        self.identity.may_read_all() || (is_own && self.speaks_for(state, caller))
     }
 
     /// True if the viewer may read a caller's data. The app may read that of the person whom it names in the
     /// request, or of any person if it names none.
     pub(super) fn reads_for(&self, state: &State, caller: &Caller) -> bool {
-        if self.identity.reads_everything() {
+        if self.identity.may_read_all() {
             return true;
         }
         match caller {
@@ -163,7 +163,7 @@ impl Viewer {
 
     /// True if the viewer is the app, and names either no person or the person who had this id at `position`.
     pub(super) fn is_app_for(&self, state: &State, person: Person, position: Position) -> bool {
-        self.person.is_none_or(|represented| state.was_meant(represented, person, position))
+        self.person.is_none_or(|represented| state.matches_person_at(represented, person, position))
             && self.identity.speaks_for(&Caller::Person(person), || None)
     }
 
@@ -204,12 +204,12 @@ impl Viewer {
 
     /// Allows what supervisors see, such as senders and risks. A gateway sees that only of its own name.
     pub(super) fn check_supervisor(&self, of_name: &str) -> Option<Checked> {
-        (self.identity.sees_senders() || self.identity.is_gateway_named(of_name)).then_some(Checked(()))
+        (self.identity.may_see_senders() || self.identity.is_gateway_named(of_name)).then_some(Checked(()))
     }
 
     /// True if the viewer speaks for one of these parties.
     pub(super) fn is_party(&self, state: &State, parties: &Parties) -> bool {
-        if self.identity.reads_everything() {
+        if self.identity.may_read_all() {
             return true;
         }
         let speaks_for = |caller| self.speaks_for(state, &caller);
@@ -242,7 +242,7 @@ impl Viewer {
         limited_to: &[Option<Province>],
     ) -> Result<Checked, Status> {
         let is_own = |province: &Province| self.speaks_for(state, &Caller::Province(*province));
-        if self.identity.reads_everything() || limited_to.iter().flatten().any(is_own) {
+        if self.identity.may_read_all() || limited_to.iter().flatten().any(is_own) {
             return Ok(Checked(()));
         }
         let message = "payments between provinces are shown to the national agency, to auditors, and to a province that names itself";
@@ -252,7 +252,7 @@ impl Viewer {
     /// Allows totals between areas only to provinces, the national agency and auditors. Every province may
     /// see all of them, because it checks the digest of the month.
     pub(super) fn authorize_area_sums(&self) -> Result<Checked, Status> {
-        if self.identity.reads_everything() || self.identity.is_province() {
+        if self.identity.may_read_all() || self.identity.is_province() {
             return Ok(Checked(()));
         }
         let message = "sums between areas are shown to the national agency, to auditors and to provinces";
@@ -273,7 +273,11 @@ fn registered_area(shared: &Shared, attempt: Attempt, caller: &Caller) -> Option
 
 /// Catches up with the leader if an agency seems unauthorized for an institution, which may have been
 /// registered a moment ago.
-async fn refresh_register(shared: &Shared, identity: &Identity, callers: &[Caller]) -> Result<(), Status> {
+async fn refresh_institutions(
+    shared: &Shared,
+    identity: &Identity,
+    callers: &[Caller],
+) -> Result<(), Status> {
     let may_be_stale = |attempt, caller: &Caller| {
         matches!(caller, Caller::Institution(_))
             && !identity.speaks_for(caller, || registered_area(shared, attempt, caller))
@@ -296,27 +300,28 @@ pub(super) async fn authorize_transactions(
 ) -> Result<Vec<bool>, Status> {
     if identity.is_agency() {
         let callers: Vec<Caller> = transactions.iter().map(|transaction| transaction.caller).collect();
-        refresh_register(shared, identity, &callers).await?;
+        refresh_institutions(shared, identity, &callers).await?;
     }
     // A node that lags, or is still empty, could otherwise authorize by an outdated rule level.
-    let needs_system_from = |transaction: &Transaction| {
+    let staff_barred_from_level = |transaction: &Transaction| {
         let needs_desk = !may_give && transaction.call.is_gift();
         needs_desk
-            .then_some(::ledger::level::GIFTS_AT_DESKS)
-            .or(transaction.call.needs_system_from(&transaction.caller))
+            .then_some(::ledger::level::STAFF_AID_NEEDS_DESK)
+            .or(transaction.call.staff_barred_from_level(&transaction.caller))
     };
-    if identity.is_staff() && transactions.iter().any(|transaction| needs_system_from(transaction).is_some())
+    if identity.is_staff()
+        && transactions.iter().any(|transaction| staff_barred_from_level(transaction).is_some())
     {
         shared.wait_until_fresh(None).await?;
     }
     // The state is read only if the institution's area is needed.
     let may_send = |attempt, transaction: &Transaction| {
         let needs_system =
-            needs_system_from(transaction).is_some_and(|level| is_level_active(&shared.state, level));
+            staff_barred_from_level(transaction).is_some_and(|level| is_level_active(&shared.state, level));
         let is_allowed = identity
             .may_send(transaction, needs_system, || registered_area(shared, attempt, &transaction.caller));
         if !is_allowed && let Some(log) = &shared.audit_log {
-            log.record_forbidden(&identity.with_serial(), &transaction.call.name().to_snake_case());
+            log.record_forbidden(&identity.name_and_serial(), &transaction.call.name().to_snake_case());
         }
         is_allowed
     };
@@ -341,7 +346,7 @@ pub(super) async fn authorize_results(
     identity: &Identity,
     caller: &Caller,
 ) -> Result<(), Status> {
-    refresh_register(shared, identity, &[*caller]).await?;
+    refresh_institutions(shared, identity, &[*caller]).await?;
     if retry(|attempt| ready(identity.speaks_for(caller, || registered_area(shared, attempt, caller)))).await
     {
         return Ok(());

@@ -1,9 +1,9 @@
 //! Sends backups to operators: the ledger as a file, and the log entries after it.
 
-use super::long_answer::{self, AnswerSender, Kind};
+use super::long_answer::{self, Kind, ResponseSender};
 use super::subscription::JournalReader;
 use super::{check_free_space, fault_status, task_status};
-use crate::health::last_backup::LastTime;
+use crate::health::last_backup::PersistedTime;
 use crate::listener::{Budget, Origin, Permit};
 use crate::service::shared::Shared;
 use futures::stream::BoxStream;
@@ -50,7 +50,7 @@ async fn send_backup(
     since: Option<u64>,
     cluster: String,
     permit: Permit,
-    sender: &AnswerSender<pb::BackupResponse>,
+    sender: &ResponseSender<pb::BackupResponse>,
 ) -> Result<(), Status> {
     let state = shared.state.clone();
     let node = shared.pool.node();
@@ -77,7 +77,7 @@ async fn send_backup(
 }
 
 /// Records the time of a backup or an archive that its client has verified.
-pub(super) fn confirm(shared: &Shared, cluster: &str, last: &LastTime) -> Result<(), Status> {
+pub(super) fn confirm(shared: &Shared, cluster: &str, last: &PersistedTime) -> Result<(), Status> {
     if cluster != require_cluster(shared)? {
         return Err(status::bad_field("cluster", "is another cluster"));
     }
@@ -99,13 +99,12 @@ fn write_backup(
     static WRITE_LOCK: Mutex<()> = Mutex::new(());
     let _guard = WRITE_LOCK.lock();
     let snapshot = state.build_snapshot().map_err(fault_status)?;
-    let needed_bytes = state
-        .suspect_on_corruption(BackupStream::disk_bytes_needed(&snapshot, since))
-        .map_err(fault_status)?;
+    let needed_bytes =
+        state.scrub_on_corruption(BackupStream::disk_bytes_needed(&snapshot, since)).map_err(fault_status)?;
     check_free_space(&snapshot.path, needed_bytes, 0)?;
     let panicked = crate::raft::types::panicked_version(&snapshot.applied.membership);
     state
-        .suspect_on_corruption(BackupStream::open(&snapshot, since, cluster, node, clock.now(), panicked))
+        .scrub_on_corruption(BackupStream::open(&snapshot, since, cluster, node, clock.now(), panicked))
         .map_err(fault_status)
 }
 
@@ -152,7 +151,7 @@ async fn read_log_page(
 }
 
 fn require_cluster(shared: &Shared) -> Result<String, Status> {
-    let cluster = shared.cluster_text();
+    let cluster = shared.cluster_id_text();
     if cluster.is_empty() {
         return Err(status::status(Reason::NotFormed, ""));
     }

@@ -145,7 +145,8 @@ impl pb::cluster_server::Cluster for ClusterService {
         let identity = Identity::of(request.extensions())?;
         let response = if request.get_ref().local {
             let survey = self.shared.tasks.surveyor.survey(survey::CLIENT_TIMEOUT).await;
-            let status = node_status::of_node_at(&self.shared, &survey, request.get_ref().digest_index);
+            let status =
+                node_status::of_node_with_digest(&self.shared, &survey, request.get_ref().digest_index);
             let digest_index = status.digest_index;
             node_status::response(&self.shared, &survey, vec![status], digest_index)
         } else {
@@ -303,11 +304,11 @@ impl pb::cluster_server::Cluster for ClusterService {
             version: env!("CARGO_PKG_VERSION").into(),
             node,
             province: province_code(node).to_string(),
-            cluster: self.shared.cluster_text(),
+            cluster: self.shared.cluster_id_text(),
             batch_max: crate::propose::BATCH_MAX as u32,
             message_bytes_max: super::MAX_API_MESSAGE_BYTES as u64,
             instance: self.shared.pool.instance().to_vec().into(),
-            ledger: self.shared.tasks.surveyor.ledger_text().await,
+            ledger: self.shared.tasks.surveyor.ledger_id_text().await,
             applied_index: self.shared.state.applied().index(),
             time: Some(wire::stamp_to_proto(self.shared.consensus.time())),
             witness_key: key.unwrap_or_default(),

@@ -9,7 +9,7 @@ use super::redaction::{BillParties, Disclosure, reveals_bill};
 use super::subscription::{self, StreamEncoder, transactions_of};
 use crate::listener::Origin;
 use crate::service::shared::Shared;
-use ::ledger::query::feed::{self, Concerned, EventContext, FeedParty, PartyRole};
+use ::ledger::query::feed::{self, EventAudience, EventContext, FeedParty, PartyRole};
 use ::ledger::state::RelationNo;
 use ::ledger::{Answer, Caller, Event, Outcome, Position, Stamp, Transaction};
 use futures::stream::BoxStream;
@@ -204,7 +204,7 @@ impl Visibility<'_> {
     }
 
     /// True if the viewer may see the person's own record, with the account.
-    fn sees_party(&self, party: &FeedParty) -> bool {
+    fn may_see_party(&self, party: &FeedParty) -> bool {
         self.reads_for(Caller::Person(party.person))
             || self.reads_for(Caller::Agency(party.areas.insurance))
             || self.reads_for(Caller::Agency(party.areas.account))
@@ -213,7 +213,7 @@ impl Visibility<'_> {
                 .any(|area| self.state.office(area) == area && self.reads_for(Caller::Agency(area)))
     }
 
-    fn reads_for_institution(&self, concerned: &Concerned) -> bool {
+    fn may_read_for_institution(&self, concerned: &EventAudience) -> bool {
         concerned
             .institution
             .iter()
@@ -222,23 +222,23 @@ impl Visibility<'_> {
     }
 
     /// True if an event concerns the viewer.
-    fn receives(&self, concerned: &Concerned) -> bool {
+    fn receives(&self, concerned: &EventAudience) -> bool {
         let identity = self.viewer.identity();
-        identity.reads_everything()
+        identity.may_read_all()
             || concerned.is_setting && (identity.is_province() || identity.is_agency())
-            || concerned.parties.iter().any(|party| self.sees_party(party))
+            || concerned.parties.iter().any(|party| self.may_see_party(party))
             || concerned.others.iter().any(|other| self.reads_for(*other))
-            || self.reads_for_institution(concerned)
+            || self.may_read_for_institution(concerned)
     }
 
     /// How much the viewer sees of one of a transaction's events.
-    fn disclosure(&self, events: &[Event], number: usize, concerned: &Concerned) -> Disclosure {
+    fn disclosure(&self, events: &[Event], number: usize, concerned: &EventAudience) -> Disclosure {
         let state = self.state;
         let is_seen_patient =
-            |party: &FeedParty| party.role == PartyRole::Beneficiary && self.sees_party(party);
-        if self.viewer.identity().reads_everything()
+            |party: &FeedParty| party.role == PartyRole::Beneficiary && self.may_see_party(party);
+        if self.viewer.identity().may_read_all()
             || concerned.parties.iter().any(is_seen_patient)
-            || self.reads_for_institution(concerned)
+            || self.may_read_for_institution(concerned)
         {
             return Disclosure::Whole;
         }
@@ -248,18 +248,18 @@ impl Visibility<'_> {
         let reads_donor = |relation: RelationNo| {
             let id = Some(state.relations.key(relation));
             match concerned.parties.iter().find(|party| party.relation == id) {
-                Some(donor) => self.sees_party(donor),
+                Some(donor) => self.may_see_party(donor),
                 // A donor who was skipped is no party of the event.
                 None => self.viewer.may_see(state, state.relations[relation].donor),
             }
         };
-        bill.disclosure_to_others(state, reads_area, reads_donor)
+        bill.disclosure_to_third_party(state, reads_area, reads_donor)
     }
 
     /// Adds the parties and the postings that the viewer may know, and removes the balances of others.
-    fn redact(&self, mut event: pb::FeedEvent, concerned: &Concerned) -> pb::FeedEvent {
+    fn redact(&self, mut event: pb::FeedEvent, concerned: &EventAudience) -> pb::FeedEvent {
         let visible_parties: Vec<bool> =
-            concerned.parties.iter().map(|party| self.sees_party(party)).collect();
+            concerned.parties.iter().map(|party| self.may_see_party(party)).collect();
         let parties = || concerned.parties.iter().zip(visible_parties.iter().copied());
         event.parties =
             parties().map(|(party, is_visible)| wire::party_to_proto(party, is_visible)).collect();
@@ -282,7 +282,7 @@ impl Visibility<'_> {
             Some(
                 Kind::Settled(pb::Settled { legs, .. })
                 | Kind::SpendAuthorised(pb::SpendAuthorised { legs, .. }),
-            ) if !sees(PartyRole::Beneficiary) && !self.reads_for_institution(concerned) => {
+            ) if !sees(PartyRole::Beneficiary) && !self.may_read_for_institution(concerned) => {
                 let donors = parties().filter(|(party, _)| party.role == PartyRole::Donor);
                 for (leg, (_, is_visible)) in legs.iter_mut().zip(donors) {
                     if !is_visible {

@@ -53,7 +53,7 @@ impl ledger_server::Ledger for LedgerService {
         let submitter = Submitter::of(&self.shared, &request)?;
         // Clients keep their streams open for ever. When the node stops or was removed, it takes no more
         // messages, and the clients move on to another node.
-        let stop = crate::service::shared::until_closed(self.shared.clone());
+        let stop = crate::service::shared::until_stop_or_removal(self.shared.clone());
         let replies = request.into_inner().take_until(stop).map(move |message| {
             let submitter = submitter.clone();
             async move {
@@ -71,7 +71,7 @@ impl ledger_server::Ledger for LedgerService {
         let request = request.into_inner();
         let request_id = wire::request_id_from_proto("request_id", &request.request_id)?;
         let caller = wire::caller_from_proto(request.caller.as_ref())?;
-        if !identity.reads_everything() {
+        if !identity.may_read_all() {
             authorize_results(&self.shared, &identity, &caller).await?;
         }
 

@@ -7,7 +7,7 @@
 //! task frees everything, and ends the stream with an error. Messages are lost only at the end, so a client
 //! that resumes after the last message that it has read misses nothing.
 
-use crate::listener::{Budget, Origin, Permit, answers_full};
+use crate::listener::{Budget, Origin, Permit, answer_budget_error};
 use futures::StreamExt;
 use futures::stream::{self, BoxStream};
 use parking_lot::Mutex;
@@ -40,7 +40,7 @@ impl Kind {
     /// The memory that an answer reserves when it begins.
     fn reserved_bytes(self) -> usize {
         match self {
-            // Most pages are small. A larger one needs more: see `AnswerSender::send_page`.
+            // Most pages are small. A larger one needs more: see `ResponseSender::send_page`.
             Kind::Subscription => 128 << 10,
             Kind::Reconciliation => 1 << 20,
             Kind::Backup => 4 << 20,
@@ -51,7 +51,7 @@ impl Kind {
 }
 
 /// The sending half of a streaming response.
-pub(super) struct AnswerSender<M> {
+pub(super) struct ResponseSender<M> {
     messages: mpsc::Sender<Result<M, Status>>,
     budget: Budget,
     origin: Origin,
@@ -65,17 +65,17 @@ pub(super) fn open<M, F>(
     budget: &Budget,
     origin: Origin,
     kind: Kind,
-    produce: impl FnOnce(AnswerSender<M>) -> F,
+    produce: impl FnOnce(ResponseSender<M>) -> F,
 ) -> Result<BoxStream<'static, Result<M, Status>>, Status>
 where
     M: Send + 'static,
     F: Future<Output = Result<(), Status>> + Send + 'static,
 {
-    let permit = budget.try_acquire(origin, kind.reserved_bytes()).ok_or_else(answers_full)?;
+    let permit = budget.try_acquire(origin, kind.reserved_bytes()).ok_or_else(answer_budget_error)?;
     let (sender, receiver) = mpsc::channel(1);
     let buffer = budget.charge(origin, 0);
     let produced =
-        produce(AnswerSender { messages: sender.clone(), budget: budget.clone(), origin, kind, buffer });
+        produce(ResponseSender { messages: sender.clone(), budget: budget.clone(), origin, kind, buffer });
     let receiver = Arc::new(Mutex::new(receiver));
     let unread = Arc::downgrade(&receiver);
     host::spawn(async move {
@@ -94,7 +94,7 @@ where
     Ok(stream::poll_fn(move |cx| receiver.lock().poll_recv(cx)).boxed())
 }
 
-impl<M: Message> AnswerSender<M> {
+impl<M: Message> ResponseSender<M> {
     /// Sends a message that fits into the reserved memory. Returns when the client's connection has taken it.
     pub(super) async fn send(&self, message: M) -> Result<(), Status> {
         let taken = async {
@@ -116,7 +116,7 @@ impl<M: Message> AnswerSender<M> {
         let bytes = lengths.iter().sum::<usize>() * DECODED_SIZE_FACTOR;
         let mut _permit = None;
         if bytes > self.kind.reserved_bytes() {
-            _permit = Some(self.budget.try_overdraw(self.origin, bytes).ok_or_else(answers_full)?);
+            _permit = Some(self.budget.try_overdraw(self.origin, bytes).ok_or_else(answer_budget_error)?);
             let largest = lengths.into_iter().fold(self.buffer.units(), usize::max);
             self.buffer = self.budget.charge(self.origin, largest);
         }
@@ -192,7 +192,7 @@ mod tests {
         let budget = Budget::new(4 << 20);
         let page_of = |bytes: usize| {
             let produce =
-                async move |mut sender: AnswerSender<_>| sender.send_page(vec![vec![7_u8; bytes]]).await;
+                async move |mut sender: ResponseSender<_>| sender.send_page(vec![vec![7_u8; bytes]]).await;
             open(&budget, origin(), Kind::Subscription, produce).expect("room")
         };
         let [mut first, mut large, mut small] = [8 << 20, 100 << 10, 1 << 10].map(page_of);

@@ -86,12 +86,12 @@ pub(crate) async fn render(shared: &Arc<Shared>) -> String {
     add_fitness(&mut metrics, shared.tasks.health.fitness());
     add_consensus(&mut metrics, shared);
     add_autopilot(&mut metrics, shared);
-    add_work(&mut metrics, shared);
+    add_traffic(&mut metrics, shared);
     add_state(&mut metrics, shared, &survey);
-    add_upkeep(&mut metrics, shared, &survey);
+    add_maintenance(&mut metrics, shared, &survey);
     add_scrubbing(&mut metrics, shared);
     add_backfill(&mut metrics, shared);
-    add_start(&mut metrics, None);
+    add_startup(&mut metrics, None);
     metrics.text()
 }
 
@@ -99,12 +99,12 @@ pub(crate) async fn render(shared: &Arc<Shared>) -> String {
 pub(crate) fn render_starting(pool: &ConnectionPool, progress: &StartProgress) -> String {
     let mut metrics = Metrics::of_node(pool, false);
     add_fitness(&mut metrics, Fitness::Starting);
-    add_start(&mut metrics, Some(progress.phase()));
+    add_startup(&mut metrics, Some(progress.phase()));
     metrics.text()
 }
 
 /// Adds the metrics of the startup. `phase` is none once the node has started.
-fn add_start(metrics: &mut Metrics, phase: Option<Phase>) {
+fn add_startup(metrics: &mut Metrics, phase: Option<Phase>) {
     let current = phase.as_ref().map(Phase::name);
     let phases = PHASE_NAMES.map(|name| (name.to_owned(), (Some(name) == current).into())).to_vec();
     metrics.gauges("start_phase", "1 while the node's start is in this phase", "phase", phases);
@@ -166,7 +166,7 @@ fn add_autopilot(metrics: &mut Metrics, shared: &Shared) {
     );
 }
 
-fn add_work(metrics: &mut Metrics, shared: &Shared) {
+fn add_traffic(metrics: &mut Metrics, shared: &Shared) {
     let times = shared.proposer.commit_times().histogram();
     let help = "The time from proposing an entry until it was committed and applied";
     metrics.0.register("commit_duration_seconds", help, times);
@@ -274,7 +274,7 @@ fn add_scrubbing(metrics: &mut Metrics, shared: &Shared) {
 }
 
 fn add_backfill(metrics: &mut Metrics, shared: &Shared) {
-    let gaps = shared.state.wanted_journal_gaps().len() as f64;
+    let gaps = shared.state.journal_gaps_to_backfill().len() as f64;
     metrics.gauge("journal_gaps", "Ranges of entries that the journal lacks, and is set to keep", gaps);
     let bytes = ConstCounter::new(shared.tasks.backfill.received_bytes.load(Ordering::Relaxed));
     metrics.0.register("journal_backfill_bytes", "Bytes that other nodes have sent for these gaps", bytes);
@@ -306,7 +306,7 @@ fn add_exports(metrics: &mut Metrics, survey: &Survey) {
     metrics.0.register("export_table_failed", help, failures);
 }
 
-fn add_upkeep(metrics: &mut Metrics, shared: &Shared, survey: &Survey) {
+fn add_maintenance(metrics: &mut Metrics, shared: &Shared, survey: &Survey) {
     let common = shared.tasks.warnings.of_cluster();
     let kinds = (1..).map_while(|number| Warning::try_from(number).ok());
     let warnings = kinds.map(|kind| {

@@ -83,7 +83,7 @@ pub(super) fn of_node(shared: &Shared, survey: &Survey) -> pb::NodeStatus {
 
 /// The status of this node, with its digest at an index (or [`NEWEST_DIGEST`]). The digest is empty
 /// if the node no longer has it.
-pub(super) fn of_node_at(shared: &Shared, survey: &Survey, digest_index: u64) -> pb::NodeStatus {
+pub(super) fn of_node_with_digest(shared: &Shared, survey: &Survey, digest_index: u64) -> pb::NodeStatus {
     let mut status = of_node(shared, survey);
     if digest_index != NEWEST_DIGEST {
         status.digest = shared.state.digest_at(digest_index).map(hex::encode).unwrap_or_default();
@@ -95,7 +95,7 @@ pub(super) fn of_node_at(shared: &Shared, survey: &Survey, digest_index: u64) ->
 /// The daily exports that a client may see.
 pub(super) fn exports(shared: &Shared, identity: &Identity) -> Vec<pb::ExportStatus> {
     let survey = shared.tasks.health.surveys.last.lock().clone();
-    let visible = survey.exports.iter().filter(|export| identity.sees_exports_of(&export.office));
+    let visible = survey.exports.iter().filter(|export| identity.may_see_exports_of(&export.office));
     visible.map(wire::export_status_to_proto).collect()
 }
 
@@ -112,7 +112,7 @@ async fn member_statuses(shared: &Shared, survey: &Survey, digest_index: u64) ->
         .peers
         .call_all(|node, member| async move { Some(peer_status(shared, node, &member, digest_index).await) });
     let mut nodes: Vec<pb::NodeStatus> = calls.await.into_values().collect();
-    nodes.push(of_node_at(shared, survey, digest_index));
+    nodes.push(of_node_with_digest(shared, survey, digest_index));
     nodes.sort_by_key(|status| status.node);
     nodes
 }
@@ -165,7 +165,7 @@ pub(super) fn response(
     };
     let equal = digests_agree(&nodes, compared_index);
     pb::StatusResponse {
-        cluster: shared.cluster_text(),
+        cluster: shared.cluster_id_text(),
         leader,
         term,
         margin: Some(margin),

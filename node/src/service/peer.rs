@@ -96,7 +96,7 @@ impl PeerService {
         }
         if header.instance.as_ref() != shared.pool.instance() {
             if own_cluster.is_none() && !header.instance.is_empty() {
-                shared.fatal.report(shared.tasks.promise_check.other_directory());
+                shared.fatal.report(shared.tasks.promise_check.directory_mismatch_fault());
             }
             let message = format!("node {own_id} is a member, but with another data directory");
             return Err(status::status(Reason::WrongInstance, &message));
@@ -138,13 +138,13 @@ impl PeerService {
 
     /// Checks a repairing node's request. Returns `NodeRemoved` if it was removed, or its addition was never
     /// committed, because it would otherwise wait for ever.
-    async fn check_unremoved_member(
+    async fn check_repair_request(
         &self,
         identity: &Identity,
         header: Option<&pb::PeerHeader>,
     ) -> Result<Sender, Status> {
         let node = self.check_header(identity, header)?.node;
-        if self.shared.was_removed(node) || self.is_certainly_no_member(node).await {
+        if self.shared.was_removed(node) || self.is_confirmed_non_member(node).await {
             return Err(status::status(Reason::NodeRemoved, ""));
         }
         self.check_member(identity, header)
@@ -153,7 +153,7 @@ impl PeerService {
     /// Checks a request for this node's log. A voter with an empty log knows no members and has no data to
     /// protect, so it answers any node. It must answer, because a repair without a leader waits for all
     /// voters.
-    async fn check_log_reader(
+    async fn check_log_request(
         &self,
         identity: &Identity,
         header: Option<&pb::PeerHeader>,
@@ -161,12 +161,12 @@ impl PeerService {
         if self.shared.consensus.status().members.is_empty() {
             return self.check_header(identity, header);
         }
-        self.check_unremoved_member(identity, header).await
+        self.check_repair_request(identity, header).await
     }
 
     /// True only on a leader that a quorum has just confirmed, because other nodes may lack the newest
     /// membership.
-    async fn is_certainly_no_member(&self, node: NodeId) -> bool {
+    async fn is_confirmed_non_member(&self, node: NodeId) -> bool {
         let consensus = &self.shared.consensus;
         let leads_without_it = || consensus.leads() && self.shared.pool.member(node).is_none();
         leads_without_it() && consensus.read_index().await.is_ok() && leads_without_it()
@@ -188,7 +188,7 @@ impl PeerService {
 }
 
 /// The error of a node whose data directory is a copy, so that its log may lack acknowledged entries.
-pub(super) fn copy_refusal() -> Status {
+pub(super) fn restored_from_copy_error() -> Status {
     Status::unavailable("this node's disk came back from a copy")
 }
 
@@ -320,7 +320,7 @@ impl pb::peer_server::Peer for PeerService {
 
     async fn get_snapshot(&self, request: Request<pb::GetSnapshotRequest>) -> Reply<Self::GetSnapshotStream> {
         let (identity, request) = authenticate(request)?;
-        let sender = self.check_unremoved_member(&identity, request.header.as_ref()).await?;
+        let sender = self.check_repair_request(&identity, request.header.as_ref()).await?;
 
         let list = serve_snapshot::serve_snapshot(&self.shared, sender.node, &request).await?;
         let to_response = |chunk| {
@@ -349,9 +349,9 @@ impl pb::peer_server::Peer for PeerService {
 
     async fn describe_log(&self, request: Request<pb::DescribeLogRequest>) -> Reply<pb::DescribeLogResponse> {
         let (identity, request) = authenticate(request)?;
-        let sender = self.check_log_reader(&identity, request.header.as_ref()).await?;
+        let sender = self.check_log_request(&identity, request.header.as_ref()).await?;
         if self.shared.data_dir.is_copy() {
-            return Err(copy_refusal());
+            return Err(restored_from_copy_error());
         }
         let consensus = self.shared.consensus.clone();
         let term = consensus.term();
@@ -363,9 +363,9 @@ impl pb::peer_server::Peer for PeerService {
 
     async fn get_entries(&self, request: Request<pb::GetEntriesRequest>) -> Reply<pb::GetEntriesResponse> {
         let (identity, request) = authenticate(request)?;
-        let sender = self.check_log_reader(&identity, request.header.as_ref()).await?;
+        let sender = self.check_log_request(&identity, request.header.as_ref()).await?;
         let consensus = self.shared.consensus.clone();
-        let read = move || consensus.lend_entries(request.first..=request.last);
+        let read = move || consensus.entries_for_repair(request.first..=request.last);
         let lent = host::blocking(read).await.map_err(task_status)?;
         Ok(Response::new(pb::GetEntriesResponse { header: Some(sender.reply_header), ..lent }))
     }
@@ -447,7 +447,7 @@ impl pb::peer_server::Peer for PeerService {
         let digest = self.shared.state.digest_at(digest_index);
         let certificate = self.shared.pool.certificate();
         let (membership, history) = self.shared.consensus.encoded_memberships();
-        let log = self.shared.consensus.log_promise();
+        let log = self.shared.consensus.vote_and_last_entry();
         Ok(Response::new(pb::NodeStatusResponse {
             removed: self.shared.was_removed(sender.node),
             fitness: self.shared.tasks.health.fitness().into(),
@@ -491,14 +491,14 @@ impl pb::peer_server::Peer for PeerService {
     async fn sign_head(&self, request: Request<pb::SignHeadRequest>) -> Reply<pb::SignHeadResponse> {
         let (identity, request) = authenticate(request)?;
         let sender = self.check_member(&identity, request.header.as_ref())?;
-        let signed = super::prove::own_head(&self.shared, request.size).await?;
+        let signed = super::prove::sign_own_head(&self.shared, request.size).await?;
         Ok(Response::new(pb::SignHeadResponse { header: Some(sender.reply_header), ..signed }))
     }
 
     async fn get_tree(&self, request: Request<pb::GetTreeRequest>) -> Reply<pb::GetTreeResponse> {
         let (identity, request) = authenticate(request)?;
         let sender = self.check_member(&identity, request.header.as_ref())?;
-        let ends = super::prove::tree_ends(&self.shared, request.size, request.signed).await?;
+        let ends = super::prove::tree_frontier(&self.shared, request.size, request.signed).await?;
         Ok(Response::new(pb::GetTreeResponse { header: Some(sender.reply_header), ..ends }))
     }
 }

@@ -20,7 +20,7 @@ use tonic::codegen::{Service, http};
 use tonic::server::NamedService;
 
 /// The billing methods, where a wrong answer makes a platform charge cash or keep this node.
-const CALLS_OF_BILLS: [&str; 4] = [
+const BILLING_METHODS: [&str; 4] = [
     "/gongji.v1.Query/CheckDonors",
     "/gongji.v1.Query/Forecast",
     "/gongji.v1.Query/GetRestore",
@@ -54,7 +54,7 @@ where
         };
         let stated = wire::parse_fingerprint(stated.to_str().unwrap_or_default());
         let sender = Identity::of(request.extensions());
-        let is_of_bill = CALLS_OF_BILLS.contains(&request.uri().path());
+        let is_of_bill = BILLING_METHODS.contains(&request.uri().path());
         let shared = self.1.clone();
         // The call does nothing until it is awaited.
         let call = self.0.call(request);
@@ -64,7 +64,7 @@ where
                 let stated = stated.map_err(|_| status::bad_field(proto::KEY_FINGERPRINT, problem))?;
                 let sender = sender?;
                 check(&shared, stated, &sender).await?;
-                if is_of_bill { ensure_in_use(&shared, &sender).await } else { Ok(()) }
+                if is_of_bill { check_ledger_has_persons(&shared, &sender).await } else { Ok(()) }
             };
             match checked.await {
                 Ok(()) => call.await,
@@ -93,7 +93,7 @@ async fn check(shared: &Shared, stated: KeyFingerprint, sender: &Identity) -> Re
 /// Fails if the ledger has no persons, as after `cluster init` in place of `add-learner`, so that the client
 /// tries its other nodes. Once a key is recorded, clients may enrol persons, but those that settle bills are
 /// still refused.
-async fn ensure_in_use(shared: &Shared, sender: &Identity) -> Result<(), Status> {
+async fn check_ledger_has_persons(shared: &Shared, sender: &Identity) -> Result<(), Status> {
     let settles = sender.is_institution() || sender.gateway_provinces().next().is_some();
     if shared
         .read(|state| state.persons.is_empty() && (settles || state.person_keys.get(()).is_none()))
@@ -107,7 +107,7 @@ async fn ensure_in_use(shared: &Shared, sender: &Identity) -> Result<(), Status>
 /// Counts and logs the refusal of a key.
 pub(super) fn refusal(shared: &Shared, stated: KeyFingerprint, sender: &Identity, message: &str) -> Status {
     shared.counters.wrong_person_keys.fetch_add(1, Ordering::Relaxed);
-    let (sender, fingerprint) = (sender.with_serial(), wire::format_fingerprint(stated));
+    let (sender, fingerprint) = (sender.name_and_serial(), wire::format_fingerprint(stated));
     tracing::error!(sender, fingerprint, "a client has another pseudonymisation key than the ledger");
     status::status(Reason::WrongPersonKey, message)
 }

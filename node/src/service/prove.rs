@@ -59,7 +59,7 @@ pub(super) async fn prove(
     let path = match shared.notary.prove(&entry.leaf(), &signed.head).await.map_err(fault_status)? {
         Inclusion::Proved { leaf, path } => (leaf, path),
         Inclusion::NotYet => return Err(not_proved_yet()),
-        Inclusion::InHole => return Err(missing_hashes()),
+        Inclusion::InHole => return Err(missing_hashes_error()),
     };
     let decision = (position, entry.decisions[position].message.clone());
     let proof = Proof::new(&entry.leaf(), &entry.hashes(), decision, path, signed);
@@ -79,18 +79,18 @@ pub(super) async fn get_head(
     }
     let signed = shared.tasks.heads.signed_head(size).await.ok_or_else(not_proved_yet)?;
     let path = shared.notary.consistency_proof(since, signed.head.size).await.map_err(fault_status)?;
-    let path = path.ok_or_else(missing_hashes)?;
+    let path = path.ok_or_else(missing_hashes_error)?;
     Ok(pb::GetHeadResponse { head: Continuation::new(since, path, signed).to_string() })
 }
 
 /// The status for a proof that needs hashes which this node lacks.
-fn missing_hashes() -> Status {
+fn missing_hashes_error() -> Status {
     status::status(Reason::IndexCompacted, "this node does not have the oldest log entries: ask another node")
 }
 
 /// Signs the tree head over `size` log entries, and returns it with this node's key. Both are empty if this
 /// node lacks the entries, and the peer then retries.
-pub(super) async fn own_head(shared: &Shared, size: u64) -> Result<pb::SignHeadResponse, Status> {
+pub(super) async fn sign_own_head(shared: &Shared, size: u64) -> Result<pb::SignHeadResponse, Status> {
     shared.notary.wait_for_size(size).await;
     let Some(ours) = shared.notary.sign(size).await.map_err(fault_status)? else {
         return Ok(pb::SignHeadResponse::default());
@@ -99,7 +99,7 @@ pub(super) async fn own_head(shared: &Shared, size: u64) -> Result<pb::SignHeadR
 }
 
 /// Returns the hashes that a peer needs to extend the Merkle tree, if this node has them.
-pub(super) async fn tree_ends(
+pub(super) async fn tree_frontier(
     shared: &Shared,
     size: u64,
     signed: u64,

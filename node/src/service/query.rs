@@ -28,7 +28,7 @@ mod risks;
 mod spendable;
 
 use super::authorization::{Checked, Viewer, Visible};
-use crate::health::audit_log::LookKind;
+use crate::health::audit_log::AccessKind;
 use crate::service::shared::Shared;
 use ::ledger::State;
 use ::ledger::state::PersonNo;
@@ -170,16 +170,20 @@ impl QueryCall<'_> {
 
     fn note_access_to(&self, state: &State, person: PersonNo) {
         let subject = format!("person {}", wire::format_person(state.current_id(person)));
-        self.viewer.note_look(self.shared, LookKind::Person, &subject);
+        self.viewer.buffer_audit_entry(self.shared, AccessKind::Person, &subject);
     }
 
     /// Buffers one audit log entry for the persons of a payment or a dry run.
-    fn note_persons_in(&self, kind: LookKind, ids: impl Iterator<Item = String>, occasion: &str) {
+    fn note_access_to_persons(&self, kind: AccessKind, ids: impl Iterator<Item = String>, occasion: &str) {
         let mut known = BTreeSet::new();
         let persons: Vec<String> =
             ids.filter(|id| known.insert(id.clone())).map(|id| format!("person {id}")).collect();
         if !persons.is_empty() {
-            self.viewer.note_look(self.shared, kind, &format!("{} in {occasion}", persons.join(", ")));
+            self.viewer.buffer_audit_entry(
+                self.shared,
+                kind,
+                &format!("{} in {occasion}", persons.join(", ")),
+            );
         }
     }
 

@@ -39,11 +39,11 @@ struct Source {
 /// How much of a bill a viewer sees.
 pub(super) enum Disclosure {
     Whole,
-    Parts(DonorParts),
+    Parts(VisibleShares),
 }
 
 /// The parts of a bill that a viewer sees.
-pub(super) struct DonorParts {
+pub(super) struct VisibleShares {
     relations: Vec<RelationId>,
     /// True if the viewer acts for an area that owes a share, whose statement shows the bill's details
     /// anyway.
@@ -104,13 +104,13 @@ impl BillParties {
             return Disclosure::Whole;
         }
         let reads_area = |area| viewer.is_party(state, &Parties::area(area));
-        self.disclosure_to_others(state, reads_area, |relation| {
+        self.disclosure_to_third_party(state, reads_area, |relation| {
             viewer.may_see(state, state.relations[relation].donor)
         })
     }
 
     /// The disclosure for a viewer who may read neither the patient's nor the institution's data.
-    pub(super) fn disclosure_to_others(
+    pub(super) fn disclosure_to_third_party(
         &self,
         state: &State,
         reads_area: impl Fn(Area) -> bool,
@@ -121,7 +121,7 @@ impl BillParties {
         }
         let owes = |source: &Source| source.payer.is_some_and(&reads_area);
         let own = self.sources.iter().filter(|source| owes(source) || reads_donor(source.relation));
-        Disclosure::Parts(DonorParts {
+        Disclosure::Parts(VisibleShares {
             relations: own.map(|source| state.relations.key(source.relation)).collect(),
             has_invoice: self.sources.iter().any(owes),
         })
@@ -154,7 +154,7 @@ fn sum(amounts: impl Iterator<Item = Fen>) -> i128 {
     amounts.map(|amount| i128::from(amount.get())).sum()
 }
 
-impl DonorParts {
+impl VisibleShares {
     pub(super) fn has(&self, state: &State, relation: RelationNo) -> bool {
         self.relations.contains(&state.relations.key(relation))
     }
@@ -198,9 +198,9 @@ impl DonorParts {
             usage: whole.usage,
             premium: whole.premium,
             premium_year: whole.premium_year,
-            amount: wire::format_fen(amount),
-            aid: wire::format_fen(amount),
-            refunded: wire::format_fen(refunded),
+            amount: wire::format_signed_yuan(amount),
+            aid: wire::format_signed_yuan(amount),
+            refunded: wire::format_signed_yuan(refunded),
             legs: self.own(whole.legs, |leg| &leg.relation),
             own: Some(pb::OwnPart { area: String::new(), amount: ZERO.into(), refunded: ZERO.into() }),
             cash: ZERO.into(),
@@ -272,7 +272,7 @@ impl DonorParts {
             usage: whole.usage,
             at: whole.at,
             expires_at: whole.expires_at,
-            amount: wire::format_fen(sum(legs.map(|leg| leg.amount))),
+            amount: wire::format_signed_yuan(sum(legs.map(|leg| leg.amount))),
             legs: self.own(whole.legs, |leg| &leg.relation),
             own: ZERO.into(),
             cash: ZERO.into(),
@@ -302,7 +302,7 @@ impl DonorParts {
             refund: whole.refund,
             payment: whole.payment,
             at: whole.at,
-            amount: wire::format_fen(sum(amounts.into_iter())),
+            amount: wire::format_signed_yuan(sum(amounts.into_iter())),
             cash: ZERO.into(),
             legs,
             undoes: whole.undoes,
@@ -348,7 +348,7 @@ impl DonorParts {
                 if legs.is_empty() {
                     return None;
                 }
-                *amount = wire::format_fen(returned);
+                *amount = wire::format_signed_yuan(returned);
                 *own = ZERO.into();
             }
             Kind::Recovered(recovered) if !self.has_invoice => recovered.file.clear(),

@@ -105,11 +105,11 @@ fn removal(uri: &http::Uri) -> Option<&'static str> {
 
 /// Adds a route below each version's prefix.
 fn with_route(router: Router, path: &str, handler: MethodRouter) -> Router {
-    router.route(path, handler.clone()).route(&in_current_version(path), handler)
+    router.route(path, handler.clone()).route(&to_v2_path(path), handler)
 }
 
 /// Returns the path below `/v2` for one below `/v1`.
-fn in_current_version(path: &str) -> String {
+fn to_v2_path(path: &str) -> String {
     path.replacen("/v1/", "/v2/", 1)
 }
 
@@ -177,7 +177,7 @@ impl Service<http::Request<Body>> for ClientRoutes {
             let request = http::Request::from_parts(head, axum::body::Body::from(body));
             // A web page must not use the client certificate in its visitor's browser. Only browsers send
             // `Origin`.
-            if request.headers().contains_key("origin") || !has_local_host(&request) {
+            if request.headers().contains_key("origin") || !has_trusted_host(&request) {
                 let refused = Status::permission_denied("pages in browsers must use the port of the console");
                 return Ok(response::error_response(&refused).map(Body::new));
             }
@@ -189,7 +189,7 @@ impl Service<http::Request<Body>> for ClientRoutes {
 /// True if the request's host is an IP address or localhost, or the client has a certificate. Any other host
 /// name may belong to an attacker's page that points it at this machine to read the responses (DNS
 /// rebinding).
-pub(crate) fn has_local_host<B>(request: &http::Request<B>) -> bool {
+pub(crate) fn has_trusted_host<B>(request: &http::Request<B>) -> bool {
     let connection = request.extensions().get::<ConnectionInfo>();
     if !connection.is_some_and(|connection| matches!(connection.identity, Identity::Anyone)) {
         return true;

@@ -5,18 +5,18 @@ use super::{fault_status, task_status};
 use crate::health::activity::Activity;
 use crate::health::audit_log::AuditLog;
 use crate::health::durations::CallTimes;
-use crate::health::last_backup::Confirmations;
+use crate::health::last_backup::BackupConfirmations;
 use crate::listener::{Origin, Sessions};
 use crate::notary::Notary;
-use crate::offline::held_dir::HeldDir;
-use crate::offline::own_restore::OwnRestore;
+use crate::offline::held_dir::SharedDataDir;
+use crate::offline::own_restore::LastRestoreCache;
 use crate::peers::Peers;
 use crate::propose::Proposer;
 use crate::raft::transport::ConnectionPool;
 use crate::raft::{Consensus, NodeId};
 use crate::read::{Freshness, Reads};
 use crate::tasks::Tasks;
-use crate::trust::sender_signature::SignatureCheck;
+use crate::trust::sender_signature::SignatureVerifier;
 use host::clock::{self, Clock};
 use host::fatal::FatalSignal;
 use parking_lot::Mutex;
@@ -50,15 +50,15 @@ pub(crate) struct Shared {
     pub tasks: Tasks,
     pub limits: Limits,
     pub counters: Counters,
-    pub data_dir: HeldDir,
+    pub data_dir: SharedDataDir,
     /// The index of the last applied entry.
     pub applied: watch::Receiver<u64>,
-    pub restore: Arc<OwnRestore>,
-    pub confirmed: Arc<Confirmations>,
+    pub restore: Arc<LastRestoreCache>,
+    pub confirmed: Arc<BackupConfirmations>,
     /// The signed history of the ledger.
     pub notary: Arc<Notary>,
     /// Checks the signatures of senders. None without certificates.
-    pub seals: Option<Arc<SignatureCheck>>,
+    pub seals: Option<Arc<SignatureVerifier>>,
     /// The browsers that have signed in. None if everybody on this machine may use the console.
     pub sessions: Option<Sessions>,
     /// None on a simulated node.
@@ -142,12 +142,12 @@ impl Shared {
 
     /// Returns the verifier of sender signatures if messages must be signed now. The genesis entry needs no
     /// signature.
-    pub fn required_signature_check(&self) -> Option<&SignatureCheck> {
+    pub fn required_signature_check(&self) -> Option<&SignatureVerifier> {
         let expected_index = *self.applied.borrow() + SIGNATURE_LEAD_ENTRIES;
         let seals = self
             .seals
             .as_deref()
-            .filter(|seals| seals.demanded_from().is_some_and(|from| expected_index >= from))?;
+            .filter(|seals| seals.enforced_from().is_some_and(|from| expected_index >= from))?;
         self.has_genesis().then_some(seals)
     }
 
@@ -209,7 +209,7 @@ impl Shared {
     }
 
     /// The id of the cluster. Empty until this node belongs to one.
-    pub fn cluster_text(&self) -> String {
+    pub fn cluster_id_text(&self) -> String {
         self.pool.cluster().map(wire::cluster_to_proto).unwrap_or_default()
     }
 
@@ -261,7 +261,7 @@ pub(crate) struct Addresses {
 }
 
 /// Returns when the node stops, or learns that it was removed from the cluster.
-pub(crate) async fn until_closed(shared: Arc<Shared>) {
+pub(crate) async fn until_stop_or_removal(shared: Arc<Shared>) {
     let mut removed = shared.consensus.removed.subscribe();
     tokio::select! {
         () = until_stop(shared.stopping.clone()) => {}

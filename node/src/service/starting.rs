@@ -6,7 +6,7 @@
 
 mod lend;
 
-pub(crate) use lend::LentFiles;
+pub(crate) use lend::StartupFiles;
 
 use super::rest::ClientRoutes;
 use super::{MAX_API_MESSAGE_BYTES, metrics, serve};
@@ -32,7 +32,7 @@ use tonic::{Request, Response, Status};
 /// A node that has not started consensus yet.
 pub(crate) struct StartingNode {
     pub pool: Arc<ConnectionPool>,
-    pub files: LentFiles,
+    pub files: StartupFiles,
     pub progress: StartProgress,
     pub addresses: Addresses,
     /// The commit from which the program was built.
@@ -78,7 +78,7 @@ impl StartingNode {
             .route("/gongji.v1.Peer/GetEntries", self.peer_method(StartingNode::get_entries))
             .route("/gongji.v1.Peer/GetParts", self.peer_method(StartingNode::get_parts))
             .route("/gongji.v1.Peer/GetRecords", self.peer_method(StartingNode::get_records));
-        refusing_the_rest(routes)
+        with_starting_fallback(routes)
     }
 
     /// `peer_routes`, with that port's limits.
@@ -94,7 +94,7 @@ impl StartingNode {
     /// The routes of the port for clients.
     pub fn client_routes(self: &Arc<Self>, audit_log: Arc<AuditLog>) -> ClientRoutes {
         let status = self.method(tonic_prost::ProstCodec::default, StartingNode::cluster_status);
-        let routes = refusing_the_rest(Router::new().route("/gongji.v1.Cluster/Status", status));
+        let routes = with_starting_fallback(Router::new().route("/gongji.v1.Cluster/Status", status));
         let (_, is_removed) = watch::channel(false);
         let limited =
             LimitedRoutes::new(routes, MAX_API_MESSAGE_BYTES, serve::MAX_BUFFERED_BYTES, Default::default())
@@ -160,7 +160,7 @@ impl<Q, A, F: Future<Output = Result<A, Status>>> UnaryService<Q> for Method<Q, 
     }
 }
 
-fn refusing_the_rest(routes: Router) -> Routes {
+fn with_starting_fallback(routes: Router) -> Routes {
     routes.fallback(async || refusal().into_http::<axum::body::Body>()).into()
 }
 

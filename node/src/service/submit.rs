@@ -9,7 +9,7 @@ use super::authorization::{authorize_transactions, unauthorized_transaction};
 use super::parse_client_transaction;
 use super::sender::sender_of;
 use crate::listener::{Origin, Permit};
-use crate::propose::screening::MEETS_BUG;
+use crate::propose::screening::WOULD_PANIC_MESSAGE;
 use crate::propose::{Admission, RETRY_AFTER};
 use crate::service::shared::Shared;
 use crate::trust::identity::Identity;
@@ -221,7 +221,7 @@ impl Outcomes {
 impl Submitter {
     pub(super) fn of<T>(shared: &Arc<Shared>, request: &Request<T>) -> Result<Submitter, Status> {
         let origin = Origin::of(request.extensions());
-        let identity = Identity::of(request.extensions())?.within_message(request.metadata());
+        let identity = Identity::of(request.extensions())?.narrowed_to_message(request.metadata());
         let sender = sender_of(&identity, request.metadata())?;
         let is_at_desk = request.metadata().contains_key(proto::ON_BEHALF_OF);
         Ok(Submitter { shared: shared.clone(), origin, identity, sender, is_at_desk })
@@ -375,14 +375,14 @@ impl Submitter {
                 None => Ok(()),
             });
         }
-        self.screen_reports(submission).await?;
+        self.screen_catch_up_reports(submission).await?;
         self.screen_for_panics(submission).await?;
         Ok((permit, seal.unwrap_or_default()))
     }
 
     /// Refuses a province's catch-up report unless its checklist is done. The contract cannot, as it knows
     /// nothing of restores.
-    async fn screen_reports(&self, submission: &mut Submission) -> Result<(), Reason> {
+    async fn screen_catch_up_reports(&self, submission: &mut Submission) -> Result<(), Reason> {
         let reporter = |transaction: &Transaction| match (transaction.caller, &transaction.call) {
             (Caller::Province(province), Call::ReportCaughtUp(report)) if !report.withdrawn => Some(province),
             _ => None,
@@ -424,7 +424,7 @@ impl Submitter {
         let mut positions = 0..;
         submission.retain(|_, _| match positions.next() {
             Some(position) if panics.contains(&position) => {
-                Err(wire::BadField::new("call", MEETS_BUG).into())
+                Err(wire::BadField::new("call", WOULD_PANIC_MESSAGE).into())
             }
             _ => Ok(()),
         });

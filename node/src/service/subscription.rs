@@ -4,7 +4,7 @@
 //! backpressure, and pins only one page in memory.
 
 use super::fault_status;
-use super::long_answer::{self, AnswerSender, Kind};
+use super::long_answer::{self, Kind, ResponseSender};
 use crate::health::fitness::CUT_OFF_ELECTION_TIMEOUTS;
 use crate::listener::Origin;
 use crate::offline::backup::Restore;
@@ -134,7 +134,7 @@ pub(super) fn open<T: StreamEncoder>(
 
 /// Refuses a client that has already seen entries which a restore has rolled back.
 fn check_not_rolled_back(shared: &Shared, from: u64) -> Result<(), Status> {
-    let Some(latest) = Restore::of(&shared.cluster_text()) else { return Ok(()) };
+    let Some(latest) = Restore::of(&shared.cluster_id_text()) else { return Ok(()) };
     if from >= latest.begins {
         return Ok(());
     }
@@ -198,7 +198,7 @@ async fn stream_entries<T: StreamEncoder>(
     reader: &JournalReader,
     encoder: Arc<T>,
     mut next: u64,
-    mut subscriber: AnswerSender<T::Message>,
+    mut subscriber: ResponseSender<T::Message>,
 ) -> Result<(), Status> {
     let shared = &reader.shared;
     let mut applied = shared.applied.clone();

@@ -84,7 +84,7 @@ impl WatchEncoder {
     fn entry(&self, state: &State, record: &JournalRecord) -> Result<pb::Entry, Status> {
         let decisions = map_decisions(state, record, |ledger, decision| self.decision(ledger, decision))?;
         let decisions: Vec<_> = decisions.into_iter().flatten().collect();
-        let senders = if self.request.with_transactions && self.viewer.identity().sees_senders() {
+        let senders = if self.request.with_transactions && self.viewer.identity().may_see_senders() {
             sender_runs(&transactions_of(record)?.senders, &decisions)
         } else {
             Vec::new()

@@ -12,7 +12,7 @@ use crate::raft::Consensus;
 use crate::raft::transport::ConnectionPool;
 use host::fault::Fault;
 use sources::Sources;
-use state::{Gap, State, WantedGap};
+use state::{BackfillGap, Gap, State};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -49,20 +49,20 @@ pub(crate) struct Backfill {
 impl Backfill {
     /// Runs until a write fails, which stops the node.
     pub async fn run(self: Arc<Self>) {
-        let fault = Filler { task: &self, window: Window::FIRST }.run().await;
+        let fault = GapFiller { task: &self, window: Window::FIRST }.run().await;
         self.state.poison(fault);
     }
 
     /// The newest gap that this node still wants to fill, for its status. A restored ledger is not expected to have the
     /// entries before its backup.
     pub fn describe(&self) -> Option<String> {
-        let Gap { first, last } = self.state.wanted_journal_gaps().first()?.gap;
+        let Gap { first, last } = self.state.journal_gaps_to_backfill().first()?.gap;
         self.notary.leaf_position(last)?;
         Some(format!("its journal lacks entries {first} to {last}, and asks the other nodes for them"))
     }
 }
 
-struct Filler<'a> {
+struct GapFiller<'a> {
     task: &'a Backfill,
     /// The last range that was filled.
     window: Window,
@@ -80,7 +80,7 @@ impl Window {
     const FIRST: Window = Window { entries: FIRST_WINDOW_ENTRIES / MAX_WINDOW_GROWTH, bytes: 0 };
 
     /// The last entries of a gap that are likely to fit on disk.
-    fn next(self, WantedGap { gap, room }: WantedGap) -> Gap {
+    fn next(self, BackfillGap { gap, room }: BackfillGap) -> Gap {
         let Some(room) = room else { return gap };
         let fitting = room / (self.bytes / self.entries).max(1);
         let entries = fitting.clamp(1, self.entries.saturating_mul(MAX_WINDOW_GROWTH));
@@ -88,7 +88,7 @@ impl Window {
     }
 }
 
-impl Filler<'_> {
+impl GapFiller<'_> {
     async fn run(mut self) -> Fault {
         let mut backoff = POLL_INTERVAL;
         let mut next_attempt = Instant::now();
@@ -111,7 +111,7 @@ impl Filler<'_> {
     }
 
     fn wanted_ranges(&self) -> Vec<Gap> {
-        self.task.state.wanted_journal_gaps().iter().map(|wanted| wanted.gap).collect()
+        self.task.state.journal_gaps_to_backfill().iter().map(|wanted| wanted.gap).collect()
     }
 
     /// Fills the gaps until no node can help with any of them.
@@ -119,7 +119,7 @@ impl Filler<'_> {
         let mut sources = Sources::find(self.task).await;
         let mut before = u64::MAX;
         while has_free_space(&self.task.state) {
-            let gaps = self.task.state.wanted_journal_gaps();
+            let gaps = self.task.state.journal_gaps_to_backfill();
             let Some(wanted) = gaps.into_iter().find(|wanted| wanted.gap.last < before) else { break };
             let range = self.window.next(wanted);
             match sources.first_available(range).await? {
@@ -180,7 +180,7 @@ mod tests {
     #[test]
     fn a_window_is_the_end_of_a_gap_that_fits_into_the_limit() {
         let gap = Gap { first: 10, last: 10_000 };
-        let first = |window: Window, room| window.next(WantedGap { gap, room }).first;
+        let first = |window: Window, room| window.next(BackfillGap { gap, room }).first;
         assert_eq!(first(Window::FIRST, None), 10);
         assert_eq!(first(Window::FIRST, Some(1 << 30)), 10_001 - FIRST_WINDOW_ENTRIES);
         let measured = Window { entries: 1_000, bytes: 200_000 };

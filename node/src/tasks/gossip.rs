@@ -6,7 +6,7 @@
 //!   one, this node has diverged, and stops.
 
 use crate::health::audit_log::AuditLog;
-use crate::health::last_backup::Confirmations;
+use crate::health::last_backup::BackupConfirmations;
 use crate::peers::{Peers, StatusDetail};
 use crate::raft::transport::ConnectionPool;
 use crate::raft::{Consensus, Member, NodeId};
@@ -33,7 +33,7 @@ pub(crate) struct Gossip {
     pub pool: Arc<ConnectionPool>,
     pub peers: Arc<Peers>,
     pub applied: watch::Receiver<u64>,
-    pub confirmed: Arc<Confirmations>,
+    pub confirmed: Arc<BackupConfirmations>,
     pub audit_log: Option<Arc<AuditLog>>,
 }
 

@@ -7,7 +7,7 @@
 //! If another node has signed another root for the same size, both heads are evidence. The first entry that
 //! differs is then found by comparing the roots of smaller trees.
 
-use crate::notary::{Comparison, MissingLeaves, Notary, OwnHead, TreeEnds, compare, root_of_ends};
+use crate::notary::{Comparison, MissingLeaves, NodeSignedHead, Notary, TreeEnds, compare, root_of_ends};
 use crate::peers::Peers;
 use crate::raft::transport::{ConnectionPool, TrafficClass};
 use crate::raft::{Consensus, Member, NodeId};
@@ -25,7 +25,7 @@ use tokio::time::{sleep, timeout};
 /// The delay at the end of the journal, so that many entries are hashed at once.
 const BATCH_DELAY: Duration = Duration::from_millis(100);
 /// The interval at which a node that has refused to sign checks what the others have signed.
-const DOUBT_INTERVAL: Duration = Duration::from_secs(3);
+const MAJORITY_CHECK_INTERVAL: Duration = Duration::from_secs(3);
 /// The interval of retries after an error, or if other nodes cannot help yet.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 /// The interval at which the leader collects signatures if something was decided. Then a fork is noticed even if
@@ -76,7 +76,7 @@ impl Heads {
                 Ok(None) => Ok(true),
                 Ok(Some(missing)) => {
                     gap_end = missing.size;
-                    self.bridge_gap(missing).await
+                    self.fetch_gap_hashes(missing).await
                 }
                 Err(fault) => Err(fault),
             };
@@ -128,14 +128,15 @@ impl Heads {
     async fn follow_majority(&self) {
         let notary = &self.notary;
         loop {
-            sleep(DOUBT_INTERVAL).await;
+            sleep(MAJORITY_CHECK_INTERVAL).await;
             if !notary.doubts() {
                 continue;
             }
             let size = notary.size();
             let voters = self.consensus.status().voters;
             let mut votes = 0;
-            for (node, OwnHead { signed: SignedHead { head, .. }, .. }) in self.fetch_heads(size).await {
+            for (node, NodeSignedHead { signed: SignedHead { head, .. }, .. }) in self.fetch_heads(size).await
+            {
                 notary.wait_for_size(head.size).await;
                 let is_same = head.size >= size && notary.root(head.size).await == Some(head.root);
                 votes += usize::from(is_same && voters.contains(&node));
@@ -148,12 +149,12 @@ impl Heads {
 
     /// Fetches the hashes of entries that this node's journal lacks. A majority of the voters must agree on them, because
     /// this node cannot verify them. Returns false if there is no such majority, or if they contradict its own history.
-    async fn bridge_gap(&self, MissingLeaves { size, signed }: MissingLeaves) -> Result<bool, Fault> {
+    async fn fetch_gap_hashes(&self, MissingLeaves { size, signed }: MissingLeaves) -> Result<bool, Fault> {
         let status = self.consensus.status();
         let others = status.voters.iter().filter(|voter| **voter != status.node).count();
         let needed = (status.voters.len() / 2 + 1).min(others.max(1));
         let responses = self.peers.call_all(|node, member| async move {
-            timeout(SIGN_TIMEOUT, self.fetch_tree_ends(node, &member, size, signed)).await.ok()?
+            timeout(SIGN_TIMEOUT, self.fetch_tree_frontier(node, &member, size, signed)).await.ok()?
         });
 
         let mut tally: Vec<(TreeEnds, usize)> = Vec::new();
@@ -186,7 +187,7 @@ impl Heads {
     }
 
     /// Asks a node for the hashes with which a tree of this size continues.
-    pub async fn fetch_tree_ends(
+    pub async fn fetch_tree_frontier(
         &self,
         node: NodeId,
         member: &Member,
@@ -206,12 +207,12 @@ impl Heads {
     }
 
     /// Asks all other members for their heads over this many leaves, and notes their keys.
-    async fn fetch_heads(&self, size: u64) -> BTreeMap<NodeId, OwnHead> {
+    async fn fetch_heads(&self, size: u64) -> BTreeMap<NodeId, NodeSignedHead> {
         let heads = self.peers.call_all(|node, member| async move {
             let mut client = self.pool.client(node, &member, TrafficClass::Control).ok()?;
             let request = pb::SignHeadRequest { header: Some(self.pool.header(node, &member)), size };
             let reply = timeout(SIGN_TIMEOUT, client.sign_head(request)).await.ok()?.ok()?.into_inner();
-            Some(OwnHead { signed: reply.head.parse().ok()?, key: reply.key })
+            Some(NodeSignedHead { signed: reply.head.parse().ok()?, key: reply.key })
         });
         let heads = heads.await;
         let keys =
@@ -244,7 +245,7 @@ impl Heads {
         while different - same > 1 {
             let middle = same + (different - same) / 2;
             let theirs = async {
-                let ends = timeout(SIGN_TIMEOUT, self.fetch_tree_ends(node, member.as_ref()?, middle, 0));
+                let ends = timeout(SIGN_TIMEOUT, self.fetch_tree_frontier(node, member.as_ref()?, middle, 0));
                 root_of_ends(middle, &ends.await.ok()??.levels)
             };
             let (Some(theirs), Some(ours)) = (theirs.await, self.notary.root(middle).await) else { break };

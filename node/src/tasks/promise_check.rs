@@ -8,7 +8,7 @@
 //! from a copy.
 
 use crate::offline::data_dir::{DataDir, replacement_hint};
-use crate::offline::held_dir::HeldDir;
+use crate::offline::held_dir::SharedDataDir;
 use crate::peers::{Peers, StatusDetail};
 use crate::raft::Consensus;
 use host::cause;
@@ -39,7 +39,7 @@ const RENEWAL_INTERVAL: Duration = Duration::from_secs(3600);
 pub(crate) struct PromiseCheck {
     pub consensus: Consensus,
     pub peers: Arc<Peers>,
-    pub data_dir: HeldDir,
+    pub data_dir: SharedDataDir,
     /// Triggers another check.
     pub recheck: Notify,
 }
@@ -48,7 +48,7 @@ impl PromiseCheck {
     /// Asks the members at the start and after each suspicion. `checked` is true while this node may take
     /// part in consensus. Returns a fault if the node has lost a promise.
     pub async fn run(&self, checked: watch::Sender<bool>) -> Fault {
-        self.consensus.recall_promise_of_only_voter();
+        self.consensus.restore_sole_voter_promise();
         let mut quiet_period = Duration::ZERO;
         loop {
             if let Some(fault) = self.forgotten_promise().await {
@@ -123,7 +123,7 @@ impl PromiseCheck {
     }
 
     /// The fault of a node whose data directory is not the one in the membership.
-    pub fn other_directory(&self) -> Fault {
+    pub fn directory_mismatch_fault(&self) -> Fault {
         let what = "it is new, but the node is a member with another one, which has its vote and its log";
         self.wrong_directory(what.into())
     }

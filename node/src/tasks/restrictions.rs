@@ -9,7 +9,7 @@ use crate::offline::backup::first_index;
 use crate::propose::Proposer;
 use crate::raft::transport::ConnectionPool;
 use crate::raft::{Consensus, removed_nodes};
-use crate::trust::sender_signature::SignatureCheck;
+use crate::trust::sender_signature::SignatureVerifier;
 use ledger::level;
 use ledger::rules::SetRestrictions;
 use ledger::state::RestrictionsRecord;
@@ -25,7 +25,7 @@ pub(crate) struct Restrictions {
     pub state: State,
     pub pool: Arc<ConnectionPool>,
     pub proposer: Proposer,
-    pub seals: Option<Arc<SignatureCheck>>,
+    pub seals: Option<Arc<SignatureVerifier>>,
 }
 
 impl Restrictions {
@@ -85,7 +85,7 @@ impl Restrictions {
             .certificate()
             .map(|certificate| certificate.revocations.follow(&recorded.revocation_lists));
         let present = SetRestrictions {
-            seals_from: self.seals.as_ref().map_or(seals_from, |seals| seals.demanded_from()),
+            seals_from: self.seals.as_ref().map_or(seals_from, |seals| seals.enforced_from()),
             removed_nodes: removed_nodes(&self.state.applied().membership).ok()?.into_iter().collect(),
             revocation_lists: lists.unwrap_or_else(|| recorded.revocation_lists.clone()),
         };

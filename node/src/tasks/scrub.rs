@@ -7,7 +7,7 @@ use crate::health::fitness;
 use crate::health::scrub_status::{ScrubStatus, ScrubTarget};
 use crate::notary::Notary;
 use crate::offline::data_dir::DataDir;
-use crate::offline::held_dir::HeldDir;
+use crate::offline::held_dir::SharedDataDir;
 use crate::peers::{Peers, StatusDetail};
 use crate::raft::transport::ConnectionPool;
 use crate::raft::{Consensus, save_members};
@@ -48,7 +48,7 @@ pub(crate) struct Scrub {
     pub pool: Arc<ConnectionPool>,
     pub peers: Arc<Peers>,
     pub notary: Arc<Notary>,
-    pub data_dir: HeldDir,
+    pub data_dir: SharedDataDir,
     /// Its progress, and the damage that remains.
     pub status: Mutex<ScrubStatus>,
 }
@@ -120,8 +120,8 @@ impl Scrub {
                 last_membership = membership;
                 suspects.insert(ScrubTarget::Identity);
             }
-            if self.pool.transfers.take_suspect() {
-                self.state.suspect_parts();
+            if self.pool.transfers.take_snapshot_failure() {
+                self.state.request_parts_scrub();
             }
             suspects.extend(self.state.take_suspects().into_iter().map(ScrubTarget::State));
             let damaged: BTreeSet<ScrubTarget> = self.status.lock().damage.keys().cloned().collect();
@@ -178,7 +178,7 @@ impl<'a> Scrubber<'a> {
     /// Scrubs the target, and records in the status whether damage remains.
     async fn scrub(mut self, target: ScrubTarget) {
         let mut result = self.scrub_once(&target).await;
-        if result.as_ref().is_err_and(Fault::is_passing) {
+        if result.as_ref().is_err_and(Fault::is_transient_io) {
             sleep(DISK_RETRY_INTERVAL).await;
             result = self.scrub_once(&target).await;
         }
@@ -310,7 +310,7 @@ impl<'a> Scrubber<'a> {
                     offset = next;
                 }
                 Ok(None) => return Ok(()),
-                Err(fault) if fault.is_passing() => return Err(fault),
+                Err(fault) if fault.is_transient_io() => return Err(fault),
                 Err(damage) => break damage,
             }
         };

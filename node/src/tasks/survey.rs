@@ -7,7 +7,7 @@ use super::progress::Health;
 use super::warnings::Warnings;
 use crate::health::fitness;
 use crate::health::last_survey::Survey;
-use crate::offline::own_restore::OwnRestore;
+use crate::offline::own_restore::LastRestoreCache;
 use ledger::Province;
 use state::{Reader, State};
 use std::sync::Arc;
@@ -25,7 +25,7 @@ pub(crate) struct Surveyor {
     pub state: State,
     pub health: Arc<Health>,
     pub warnings: Arc<Warnings>,
-    pub restore: Arc<OwnRestore>,
+    pub restore: Arc<LastRestoreCache>,
 }
 
 impl Surveyor {
@@ -57,7 +57,7 @@ impl Surveyor {
     }
 
     /// The ledger's id, which never changes. Empty before the ledger has begun, as far as this node has applied.
-    pub async fn ledger_text(self: &Arc<Self>) -> String {
+    pub async fn ledger_id_text(self: &Arc<Self>) -> String {
         let known = self.health.surveys.last.lock().ledger.clone();
         if known.is_empty() { self.survey(CLIENT_TIMEOUT).await.ledger.clone() } else { known }
     }

@@ -5,11 +5,11 @@
 use super::autopilot::Autopilot;
 use super::scrub::Scrub;
 use crate::health::audit_log::AuditLog;
-use crate::health::last_backup::Confirmations;
+use crate::health::last_backup::BackupConfirmations;
 use crate::health::last_survey::RaisedWarning;
 use crate::notary::Notary;
 use crate::offline::backup::{Restore, founded_at};
-use crate::offline::held_dir::HeldDir;
+use crate::offline::held_dir::SharedDataDir;
 use crate::propose::Proposer;
 use crate::raft::transport::ConnectionPool;
 use crate::raft::{Consensus, NodeId, clocks};
@@ -42,8 +42,8 @@ pub(crate) struct Warnings {
     pub pool: Arc<ConnectionPool>,
     pub proposer: Proposer,
     pub notary: Arc<Notary>,
-    pub data_dir: HeldDir,
-    pub confirmed: Arc<Confirmations>,
+    pub data_dir: SharedDataDir,
+    pub confirmed: Arc<BackupConfirmations>,
     pub scrub: Arc<Scrub>,
     pub autopilot: Arc<Autopilot>,
     pub audit_log: Option<Arc<AuditLog>>,
@@ -101,7 +101,7 @@ impl Warnings {
         let by_kind = [
             (Warning::Backup, self.backup_warning()),
             (Warning::Archive, self.archive_warning()),
-            (Warning::UntestedBackup, self.test_warning()),
+            (Warning::UntestedBackup, self.untested_backup_warning()),
         ];
         by_kind.into_iter().filter_map(|(kind, text)| Some(RaisedWarning { kind, text: text? })).collect()
     }
@@ -162,7 +162,7 @@ impl Warnings {
         if !self.data_dir.is_copy() {
             return None;
         }
-        let Some(silent) = self.consensus.awaited_for_vote_floor() else {
+        let Some(silent) = self.consensus.vote_floor_pending_peers() else {
             return Some("its disk came back from a copy, so it does not vote until it has caught up".into());
         };
         let nodes = silent.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
@@ -213,7 +213,7 @@ impl Warnings {
     }
 
     /// The warning lasts until a later backup run reports no overdue test.
-    fn test_warning(&self) -> Option<String> {
+    fn untested_backup_warning(&self) -> Option<String> {
         (Some(self.confirmed.overdue_test.at()?) >= self.confirmed.archive.at()).then(|| {
             "the last full backup has not passed a test restore: journalctl -u gongji-backup-test".to_owned()
         })

@@ -111,14 +111,15 @@ impl Certificate {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::trust::issue::{Authority, DAY, from_now, read_request_key, request};
+    use crate::trust::issue::{Authority, DAY, read_request_key, request, validity_from_now};
     use std::fs;
 
     #[test]
     fn a_certificate_is_to_be_renewed_weeks_before_it_ends() {
         let dir = tempfile::tempdir().expect("a folder");
         let path = |name: &str| dir.path().join(name);
-        let authority = Authority::create(&path("ca"), "gongji", from_now(100 * DAY)).expect("an authority");
+        let authority =
+            Authority::create(&path("ca"), "gongji", validity_from_now(100 * DAY)).expect("an authority");
         let name = Name::Node(32_000_001);
         request(&path("certs"), "node", &name).expect("a key");
         fs::copy(path("ca/ca.crt"), path("certs/ca.crt")).expect("copied");
@@ -131,10 +132,10 @@ mod tests {
             // A node also starts with an expired certificate, so that a new one takes effect at once.
             Certificate::open(&keyring, 32_000_001, &path("data")).expect("a certificate").warnings().concat()
         };
-        assert_eq!(warning(from_now(31 * DAY)), "");
+        assert_eq!(warning(validity_from_now(31 * DAY)), "");
         let soon = "certificate is valid for 6 more days: renew it (gongji cert sign)";
-        assert_eq!(warning(from_now(7 * DAY)), soon);
-        let now = from_now(DAY).start;
+        assert_eq!(warning(validity_from_now(7 * DAY)), soon);
+        let now = validity_from_now(DAY).start;
         let ended = warning(now - 9 * DAY..now - DAY);
         assert!(ended.starts_with("certificate is no longer accepted"), "{ended}");
     }

@@ -57,7 +57,7 @@ fn may_call(name: &Name, path: &str, node: NodeId) -> bool {
 }
 
 /// True if a name may read a caller's data. `area` returns an institution's local office and pooling area.
-fn stands_for(name: &Name, caller: &Caller, area: impl Fn() -> Option<[ledger::Area; 2]>) -> bool {
+fn represents_caller(name: &Name, caller: &Caller, area: impl Fn() -> Option<[ledger::Area; 2]>) -> bool {
     let province = match caller {
         Caller::Province(province) => Some(*province),
         Caller::Agency(area) => Some(area.province()),
@@ -84,7 +84,7 @@ fn stands_for(name: &Name, caller: &Caller, area: impl Fn() -> Option<[ledger::A
 
 /// True for the two transactions that a province's platform may send as an agency: the bill of one of its
 /// insurers, and the report that it has resent its bills.
-fn is_for_platform(name: &Name, transaction: &Transaction) -> bool {
+fn is_platform_transaction(name: &Name, transaction: &Transaction) -> bool {
     let Name::Job(Job::Gateway(own)) = name else { return false };
     match (transaction.caller, &transaction.call) {
         (Caller::Agency(area), ledger::Call::ReviseBill(_)) => *own == area.province().code(),
@@ -96,7 +96,7 @@ fn is_for_platform(name: &Name, transaction: &Transaction) -> bool {
 }
 
 /// True if a job may send this transaction. `needs_system` bars staff.
-fn is_part_of(job: &Job, transaction: &Transaction, needs_system: bool) -> bool {
+fn job_may_send(job: &Job, transaction: &Transaction, needs_system: bool) -> bool {
     match job {
         // Only the jobs of bridges and loaders depend on the call, so no payment is converted here.
         Job::Gateway(_) => true,
@@ -150,7 +150,7 @@ impl Identity {
         let names = self.names().unwrap_or_default();
         let offices = || names.iter().filter(|name| !Role::Loader.includes(name)).filter_map(Name::office);
         let mut loaded = names.iter().filter(|name| Role::Loader.includes(name)).filter_map(Name::office);
-        loaded.any(|office| !offices().any(|other| other.contains(office))) && !self.reads_everything()
+        loaded.any(|office| !offices().any(|other| other.contains(office))) && !self.may_read_all()
     }
 
     /// True for the app, if it has no other name.
@@ -164,12 +164,12 @@ impl Identity {
     }
 
     /// True if the status may show the daily exports of an office.
-    pub(crate) fn sees_exports_of(&self, office: &Caller) -> bool {
+    pub(crate) fn may_see_exports_of(&self, office: &Caller) -> bool {
         self.has_role(&[Role::National, Role::Auditor, Role::Operator]) || self.speaks_for(office, || None)
     }
 
     /// The name, and the serial number of the certificate. Several clerks may have the same name.
-    pub(crate) fn with_serial(&self) -> String {
+    pub(crate) fn name_and_serial(&self) -> String {
         match self {
             Identity::Named(holder) => format!("{self}, certificate {}", holder.serial),
             Identity::Anyone | Identity::Nobody => self.to_string(),
@@ -236,7 +236,7 @@ impl Identity {
 
     /// Restricts the identity to the names that may call this method. Otherwise, one name could give access
     /// to the method, and another to the records.
-    pub(crate) fn within_method(self, path: &str, node: NodeId) -> Identity {
+    pub(crate) fn narrowed_to_method(self, path: &str, node: NodeId) -> Identity {
         self.narrowed(|name| may_call(name, path, node))
     }
 
@@ -293,7 +293,7 @@ impl Identity {
     }
 
     /// True if the senders of decisions may be seen. Hospitals and the app do not learn who works at an agency.
-    pub(crate) fn sees_senders(&self) -> bool {
+    pub(crate) fn may_see_senders(&self) -> bool {
         self.has_name(|name| Role::Agency.includes(name) || Role::Reader.includes(name) || *name == Auditor)
     }
 
@@ -327,7 +327,7 @@ impl Identity {
     }
 
     /// Keeps only the names that may state the clerk or approver in the metadata.
-    pub(crate) fn within_message(self, metadata: &MetadataMap) -> Identity {
+    pub(crate) fn narrowed_to_message(self, metadata: &MetadataMap) -> Identity {
         if metadata.contains_key(proto::STAFF) {
             self.narrowed(is_agency_itself)
         } else if metadata.contains_key(proto::APPROVER) {
@@ -338,14 +338,14 @@ impl Identity {
     }
 
     /// True if all records may be read.
-    pub(crate) fn reads_everything(&self) -> bool {
+    pub(crate) fn may_read_all(&self) -> bool {
         self.has_name(|name| *name == Auditor || name.office() == Some(Office::National))
     }
 
     /// True if this identity represents a caller, and so may read its data. That does not allow it to send:
     /// see `may_send`. `area` returns an institution's local office and pooling area.
     pub(crate) fn speaks_for(&self, caller: &Caller, area: impl Fn() -> Option<[ledger::Area; 2]>) -> bool {
-        self.has_name(|name| stands_for(name, caller, &area))
+        self.has_name(|name| represents_caller(name, caller, &area))
     }
 
     /// True if one of the names may send a transaction. `needs_system` bars staff. `area` returns the
@@ -357,10 +357,10 @@ impl Identity {
         area: impl Fn() -> Option<[ledger::Area; 2]>,
     ) -> bool {
         self.has_name(|name| {
-            is_for_platform(name, transaction)
-                || stands_for(name, &transaction.caller, &area)
+            is_platform_transaction(name, transaction)
+                || represents_caller(name, &transaction.caller, &area)
                     && match name {
-                        Name::Job(job) => is_part_of(job, transaction, needs_system),
+                        Name::Job(job) => job_may_send(job, transaction, needs_system),
                         _ => true,
                     }
         })

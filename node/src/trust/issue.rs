@@ -57,7 +57,7 @@ fn failed_at<E: Display>(step: impl Display) -> impl FnOnce(E) -> IssueError {
 
 /// A validity period that ends `time` from now. It starts an hour ago, to allow for clocks that are slightly
 /// behind.
-pub fn from_now(time: Duration) -> Range<SystemTime> {
+pub fn validity_from_now(time: Duration) -> Range<SystemTime> {
     let now = clock::time_of_day();
     now - Duration::from_secs(3_600)..now + time
 }
@@ -316,8 +316,8 @@ pub fn read_request_key(path: &Path) -> Result<SubjectPublicKeyInfo, IssueError>
 }
 
 /// The folder in which [`for_this_machine`] puts the certificates for the roles in the demo.
-pub const STORY_FOLDER: &str = "story";
-const STORY_NAMES: [&str; 5] =
+pub const DEMO_CERT_FOLDER: &str = "story";
+const DEMO_CERT_NAMES: [&str; 5] =
     ["staff/320500/clerk", "staff/410100/clerk", "gateway/41", "platform", "auditor"];
 
 /// Creates all certificates for a local cluster, unless they exist: one for each node, in a folder named
@@ -342,9 +342,9 @@ pub fn for_this_machine(folder: &Path, nodes: &[u64], hosts: &[String]) -> Resul
     for node in nodes {
         issue_into(&folder.join(node.to_string()), "node", &[Name::Node(*node)], hosts)?;
     }
-    for name in STORY_NAMES {
+    for name in DEMO_CERT_NAMES {
         let file = name.replace('/', "-");
-        issue_into(&folder.join(STORY_FOLDER), &file, &[name.parse().expect("a well-formed name")], &[])?;
+        issue_into(&folder.join(DEMO_CERT_FOLDER), &file, &[name.parse().expect("a well-formed name")], &[])?;
     }
     let provinces = ledger::Province::ALL.into_iter().map(Name::Province);
     let operator = Name::Operator { province: None, person: None };
@@ -375,15 +375,15 @@ mod tests {
     #[test]
     fn a_key_whose_certificate_was_revoked_gets_no_other() {
         let dir = tempfile::tempdir().expect("a folder");
-        let authority =
-            Authority::create(&dir.path().join("ca"), "gongji", from_now(DAY)).expect("an authority");
+        let authority = Authority::create(&dir.path().join("ca"), "gongji", validity_from_now(DAY))
+            .expect("an authority");
         let name: Name = "operator/32/li.na".parse().expect("a name");
         let ask = |file: &str| {
             request(dir.path(), file, &name).expect("a key");
             read_request_key(&dir.path().join(format!("{file}.csr"))).expect("its request")
         };
         let sign = |key: &SubjectPublicKeyInfo| {
-            authority.issue(std::slice::from_ref(&name), &[], key, from_now(DAY))
+            authority.issue(std::slice::from_ref(&name), &[], key, validity_from_now(DAY))
         };
         let stolen = ask("stolen");
         sign(&stolen).expect("a certificate");

@@ -116,16 +116,14 @@ impl RevocationSet {
 
     /// Adds the revocations of a list. Returns true if the set has changed.
     pub fn add(&mut self, list: List) -> bool {
-        let is_new = !self.has_copies(&list, list.wanted_copies()) || self.changes_holds(&list);
+        let is_new = !self.covers_revocations(&list, list.wanted_copies()) || self.changes_holds(&list);
         if !is_new || self.lists().any(|der| der == list.der) || !self.has_room_for(&list) {
             return false;
         }
         self.push(list);
-        while let Some(redundant) = self
-            .lists
-            .iter()
-            .position(|list| self.has_copies(list, list.wanted_copies() + 1) && self.is_superseded(list))
-        {
+        while let Some(redundant) = self.lists.iter().position(|list| {
+            self.covers_revocations(list, list.wanted_copies() + 1) && self.is_superseded(list)
+        }) {
             for revocation in self.lists.remove(redundant).revocations {
                 self.copies.entry(revocation).and_modify(|count| *count -= 1);
             }
@@ -135,7 +133,8 @@ impl RevocationSet {
 
     /// True if the set already has this list, or all its revocations and its changes to holds.
     pub fn contains(&self, list: &List) -> bool {
-        self.lists().any(|der| der == list.der) || (self.has_copies(list, 1) && !self.changes_holds(list))
+        self.lists().any(|der| der == list.der)
+            || (self.covers_revocations(list, 1) && !self.changes_holds(list))
     }
 
     /// The lists in DER.
@@ -175,7 +174,7 @@ impl RevocationSet {
         !self.is_superseded(list) && (list.has_holds || self.siblings(list).any(is_lifted))
     }
 
-    fn has_copies(&self, list: &List, count: usize) -> bool {
+    fn covers_revocations(&self, list: &List, count: usize) -> bool {
         list.revocations.iter().all(|revocation| self.copies.get(revocation) >= Some(&count))
     }
 
@@ -204,7 +203,7 @@ pub(super) fn split_lists(mut lists: &[u8]) -> impl Iterator<Item = &[u8]> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::trust::issue::{Authority, DAY, from_now};
+    use crate::trust::issue::{Authority, DAY, validity_from_now};
     use std::time::SystemTime;
 
     struct Issuer(tempfile::TempDir);
@@ -212,7 +211,7 @@ mod tests {
     impl Issuer {
         fn new() -> Issuer {
             let folder = tempfile::tempdir().expect("a folder");
-            Authority::create(folder.path(), "gongji", from_now(DAY)).expect("an authority");
+            Authority::create(folder.path(), "gongji", validity_from_now(DAY)).expect("an authority");
             Issuer(folder)
         }
 

@@ -78,7 +78,7 @@ impl Revocations {
         let found = keys.authorities().wrongly_signed_lists().into_iter();
         let found = found.filter_map(|der| List::read(der, keys.authorities()));
         let mut warnings = self.known.lock().warnings.clone();
-        warnings.extend(found.map(|list| wrong_signature(&list)));
+        warnings.extend(found.map(|list| wrong_signature_warning(&list)));
         warnings.into_iter().collect()
     }
 
@@ -112,7 +112,7 @@ impl Revocations {
 
         let lists = Bytes::from(set.concatenated());
         let left_out = own().filter(|list| !set.contains(list)).map(|list| match list.signature {
-            Signature::Wrong => wrong_signature(&list),
+            Signature::Wrong => wrong_signature_warning(&list),
             _ => "there are too many revocation lists to pass them on: copy each one to every node".into(),
         });
         let too_long = (lists.len() > MAX_RECORDED_BYTES)
@@ -157,7 +157,7 @@ impl Revocations {
     }
 }
 
-fn wrong_signature(list: &List) -> String {
+fn wrong_signature_warning(list: &List) -> String {
     format!(
         "a revocation list of {} has a wrong signature, and revokes nothing: copy it again",
         list.issuer_name
@@ -188,14 +188,16 @@ fn write_list(list: &[u8], folder: &Path) -> Result<PathBuf, Fault> {
 }
 
 /// Copies an old node's revocation lists into the data directory of a recovered cluster.
-pub(crate) fn inherit_lists(old_dir: &Path, data_dir: &Path) -> Result<(), Fault> {
+pub(crate) fn copy_revocation_lists(old_dir: &Path, data_dir: &Path) -> Result<(), Fault> {
     let folder = old_dir.join(RECEIVED_LISTS);
     let found = if folder.exists() { files::list(&folder)? } else { Vec::new() };
-    found.iter().try_for_each(|(_, path)| restore_lists(&files::read(path)?.unwrap_or_default(), data_dir))
+    found
+        .iter()
+        .try_for_each(|(_, path)| restore_revocation_lists(&files::read(path)?.unwrap_or_default(), data_dir))
 }
 
 /// Writes the lists from a restored ledger into the data directory, so that they apply from the cluster's
 /// first connection on.
-pub(crate) fn restore_lists(lists: &[u8], data_dir: &Path) -> Result<(), Fault> {
+pub(crate) fn restore_revocation_lists(lists: &[u8], data_dir: &Path) -> Result<(), Fault> {
     split_lists(lists).try_for_each(|list| write_list(list, &data_dir.join(RECEIVED_LISTS)).map(drop))
 }

@@ -27,7 +27,7 @@ use wire::BadField;
 const MAX_SIGNATURE_BYTES: usize = 16 << 10;
 /// The grace period after a revocation is logged. Messages that were accepted before the revocation may still
 /// reach the log during it.
-const IN_FLIGHT_MS: u64 = 60_000;
+const REVOCATION_GRACE_MS: u64 = 60_000;
 
 /// The hashes of all transactions of a signed message, in message order. None if the signature covers
 /// transactions that `entry` lacks.
@@ -90,7 +90,7 @@ pub(crate) fn check_canonical_form(
 
 /// Verifies sender signatures against the authorities that this node trusts.
 #[derive(Debug)]
-pub(crate) struct SignatureCheck {
+pub(crate) struct SignatureVerifier {
     keyring: Keyring,
     /// The name of the ledger in all certificates.
     ledger: String,
@@ -102,10 +102,10 @@ pub(crate) struct SignatureCheck {
     recorded: Mutex<Option<RestrictionsRecord>>,
 }
 
-impl SignatureCheck {
-    pub(crate) fn new(keyring: &Keyring, node: u64, required_from: Option<u64>) -> SignatureCheck {
+impl SignatureVerifier {
+    pub(crate) fn new(keyring: &Keyring, node: u64, required_from: Option<u64>) -> SignatureVerifier {
         let ledger = keyring.keys().pair(&Purpose::Node(node)).ledger.clone();
-        SignatureCheck {
+        SignatureVerifier {
             keyring: keyring.clone(),
             ledger,
             required_from,
@@ -122,7 +122,7 @@ impl SignatureCheck {
     }
 
     /// The log index from which this node refuses unsigned messages.
-    pub(crate) fn demanded_from(&self) -> Option<u64> {
+    pub(crate) fn enforced_from(&self) -> Option<u64> {
         self.required_from.or(*self.inherited_from.lock())
     }
 
@@ -171,7 +171,7 @@ impl SignatureCheck {
 
     /// Verifies the signatures of an applied log entry, if they are required at this index. The error names
     /// the transaction without a valid signature.
-    pub(crate) fn check_decided(
+    pub(crate) fn check_applied_entry(
         &self,
         index: u64,
         (stamp, entry): &(Stamp, SignedTransactions),
@@ -192,7 +192,7 @@ impl SignatureCheck {
             // This node may have known a revocation before the leader did. Retry with only the lists that the
             // ledger had recorded by then.
             let record = self.recorded.lock().clone().ok_or(problem)?;
-            let counts = stamp.0 > record.lists_set_at.0.saturating_add(IN_FLIGHT_MS);
+            let counts = stamp.0 > record.lists_set_at.0.saturating_add(REVOCATION_GRACE_MS);
             let lists = split_lists(&record.revocation_lists).filter(|_| counts);
             self.check_entry(*stamp, entry, &keys.authorities().with_only_lists(lists))
         })

@@ -268,7 +268,7 @@ impl BackupStream {
 
 /// Returns `since` if the snapshot can tell which parts have changed after that index.
 fn base_index(snapshot: &Snapshot, since: Option<u64>) -> Option<u64> {
-    since.filter(|index| *index <= snapshot.applied.index() && snapshot.has_pages())
+    since.filter(|index| *index <= snapshot.applied.index() && snapshot.is_paged())
 }
 
 /// Writes an archive.

@@ -161,10 +161,10 @@ pub fn read_fault(path: &Path, error: io::Error, damaged: impl FnOnce(&str) -> F
 }
 
 /// Returns the error of a read as damage, or none if the read succeeded. Fails if the error is
-/// [transient](Fault::is_passing), and so says nothing about the file.
+/// [transient](Fault::is_transient_io), and so says nothing about the file.
 pub fn damage_of<T>(read: Result<T, Fault>) -> Result<Option<Fault>, Fault> {
     match read {
-        Err(fault) if fault.is_passing() => Err(fault),
+        Err(fault) if fault.is_transient_io() => Err(fault),
         read => Ok(read.err()),
     }
 }
@@ -215,9 +215,9 @@ pub fn sync_tree(dir: &Path) -> Result<(), Fault> {
 }
 
 /// The size of all files below a folder. Files that disappear meanwhile do not count.
-pub fn tree_bytes(dir: &Path) -> u64 {
+pub fn dir_size(dir: &Path) -> u64 {
     let bytes = |(_, path): &(String, PathBuf)| match fs::symlink_metadata(path) {
-        Ok(meta) if meta.is_dir() => tree_bytes(path),
+        Ok(meta) if meta.is_dir() => dir_size(path),
         Ok(meta) => meta.len(),
         Err(_) => 0,
     };

@@ -43,7 +43,7 @@ use writer::SegmentWriter;
 /// The number of entries that may wait for the writer. If there are more, [`Journal::append`] blocks.
 const QUEUE_CAPACITY: usize = 64;
 /// Records are handed to the journal's thread once they have this size together, so that not each payment wakes it.
-const HAND_OVER_BYTES: usize = 4 << 10;
+const SEND_THRESHOLD_BYTES: usize = 4 << 10;
 
 /// The size of an encoded answer, roughly.
 const ANSWER_BYTES: usize = 100;
@@ -204,7 +204,7 @@ impl Journal {
         if let Some(record) = record {
             self.recent.lock().push(record.clone(), self.recent_bytes);
             self.held.lock().push(record);
-            self.hand_over(HAND_OVER_BYTES)?;
+            self.hand_over(SEND_THRESHOLD_BYTES)?;
         }
         self.files.covered.store(index, Ordering::Release);
         Ok(())
@@ -231,7 +231,7 @@ impl Journal {
         let covered = self.covered();
         let from = from.max(1);
         let backfills = self.files.backfills();
-        let gaps = self.files.open_gaps(&backfills);
+        let gaps = self.files.unfilled_gaps(&backfills);
 
         // A page can describe only one gap. So it begins after the gap that contains `from`, and ends before the next one.
         let missing = gaps.iter().find(|gap| gap.contains(from)).map(|gap| Gap { first: from, ..*gap });
@@ -245,7 +245,7 @@ impl Journal {
             Some(found) => found,
             None => self.read_from_disk(&backfills, start..=stop, max_bytes, repairs)?,
         };
-        if start <= stop && self.files.open_gaps(&backfills).iter().any(|gap| gap.contains(start)) {
+        if start <= stop && self.files.unfilled_gaps(&backfills).iter().any(|gap| gap.contains(start)) {
             // A segment was pruned meanwhile, so the read may have skipped entries.
             return self.read(from, max_bytes, repairs);
         }

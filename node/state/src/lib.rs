@@ -59,7 +59,7 @@ mod tests;
 
 pub use apply::decisions::Decisions;
 pub use inner::DIGEST_HISTORY_LEN;
-pub use journal::retention::WantedGap;
+pub use journal::retention::BackfillGap;
 pub use journal::salvage::{SalvagedEntry, SalvagedJournals};
 pub use journal::segment::Gap;
 pub use journal::segment::backfill::{BackfillWriter, FetchedRecords};
@@ -285,12 +285,12 @@ impl State {
     /// The entries that the journal lacks, in order.
     pub fn journal_gaps(&self) -> Vec<Gap> {
         let files = self.inner.journal.files();
-        files.open_gaps(&files.backfills())
+        files.unfilled_gaps(&files.backfills())
     }
 
     /// The gaps that should be filled because the retention settings cover them, the newest first.
-    pub fn wanted_journal_gaps(&self) -> Vec<WantedGap> {
-        self.inner.journal.files().wanted_gaps()
+    pub fn journal_gaps_to_backfill(&self) -> Vec<BackfillGap> {
+        self.inner.journal.files().gaps_to_backfill()
     }
 
     /// Begins to fill a gap of the journal from this index on.
@@ -324,7 +324,7 @@ impl State {
         Sizes {
             pending: inner.pending_transactions.load(Ordering::Relaxed),
             checkpoint_index: inner.checkpoint_index.load(Ordering::Relaxed),
-            store_bytes: files::tree_bytes(&inner.dir.join("sm")),
+            store_bytes: files::dir_size(&inner.dir.join("sm")),
             journal_bytes: inner.journal.bytes(),
             snapshot_index: inner.snapshots.lock().first().map_or(0, |newest| newest.applied.index()),
         }

@@ -47,7 +47,7 @@
 #[cfg(panic = "abort")]
 compile_error!("a cache miss unwinds the stack, so this crate needs `panic = \"unwind\"`");
 
-use crate::store::block_id::HeldBlocks;
+use crate::store::block_id::PinnedBlocks;
 use crate::store::parallel::read_in_parallel;
 use futures::future::join_all;
 use std::cell::{Cell, RefCell};
@@ -67,7 +67,7 @@ static READS: Semaphore = Semaphore::const_new(128);
 
 thread_local! {
     /// The blocks already fetched for the query that this thread is running. None outside of a retry loop.
-    static HELD: RefCell<Option<HeldBlocks>> = const { RefCell::new(None) };
+    static HELD: RefCell<Option<PinnedBlocks>> = const { RefCell::new(None) };
     static ON_MISS: Cell<OnMiss> = const { Cell::new(OnMiss::Wait) };
 }
 
@@ -95,7 +95,7 @@ impl OnMiss {
     }
 
     /// This thread's current mode. For `Unwind`, also the blocks already fetched for its query.
-    pub(crate) fn current() -> (OnMiss, Option<HeldBlocks>) {
+    pub(crate) fn current() -> (OnMiss, Option<PinnedBlocks>) {
         match (ON_MISS.get(), HELD.with_borrow(Clone::clone)) {
             (OnMiss::Unwind, None) => (OnMiss::Stall, None),
             (OnMiss::Unwind, held) => (OnMiss::Unwind, held),
@@ -129,12 +129,12 @@ impl Miss {
 
     async fn fetch(self) {
         let shares = self.0.chunks(self.0.len().div_ceil(READS_PER_QUERY)).map(<[Fetch]>::to_vec);
-        let reads: Vec<_> = shares.map(fetch_in_turn).collect();
+        let reads: Vec<_> = shares.map(fetch_sequentially).collect();
         join_all(reads).await;
     }
 }
 
-async fn fetch_in_turn(fetches: Vec<Fetch>) {
+async fn fetch_sequentially(fetches: Vec<Fetch>) {
     let permit = READS.acquire().await;
     let read = host::blocking(move || {
         // The thread stays busy even if the query's caller has gone.
@@ -148,8 +148,8 @@ async fn fetch_in_turn(fetches: Vec<Fetch>) {
 }
 
 /// Runs one attempt of a query, with the blocks in `held` available to it.
-fn attempt<T>(held: &HeldBlocks, work: impl FnOnce() -> T) -> Result<T, Miss> {
-    struct Restore(Option<HeldBlocks>);
+fn attempt<T>(held: &PinnedBlocks, work: impl FnOnce() -> T) -> Result<T, Miss> {
+    struct Restore(Option<PinnedBlocks>);
     impl Drop for Restore {
         fn drop(&mut self) {
             HELD.set(self.0.take());
@@ -162,7 +162,7 @@ fn attempt<T>(held: &HeldBlocks, work: impl FnOnce() -> T) -> Result<T, Miss> {
 /// Reruns a query until it finds all its records in memory. A long query should retry each step separately,
 /// so that a miss does not restart all of it.
 pub async fn retry<F: Future>(mut query: impl FnMut(Attempt) -> F) -> F::Output {
-    let held = HeldBlocks::default();
+    let held = PinnedBlocks::default();
     loop {
         let result = {
             let mut running = pin!(async { query(Attempt(())).await });
@@ -182,7 +182,7 @@ pub async fn retry<F: Future>(mut query: impl FnMut(Attempt) -> F) -> F::Output 
 
 /// Like [`retry`], for a thread that may block.
 pub fn retry_blocking<T>(mut query: impl FnMut(Attempt) -> T) -> T {
-    let held = HeldBlocks::default();
+    let held = PinnedBlocks::default();
     loop {
         match attempt(&held, || query(Attempt(()))) {
             Ok(answer) => return answer,

@@ -102,7 +102,7 @@ pub(crate) fn open(
             Err(RecoveryError::Fault(fault)) => return Err(fault),
             Err(RecoveryError::Rebuild(reason)) => {
                 // A failed lazy read reports its fault only by poisoning the state.
-                if let Some(fault) = poison.check().err().filter(Fault::is_passing) {
+                if let Some(fault) = poison.check().err().filter(Fault::is_transient_io) {
                     return Err(fault);
                 }
                 let folder = generation_dir(dir, number);
@@ -218,7 +218,7 @@ fn rebuild(
     let mut content = None;
     if let Some(snapshot) = from {
         // The snapshot may share the damaged file. A generation with a hard link to it would need the next rebuild at once.
-        if snapshot.has_pages() {
+        if snapshot.is_paged() {
             snapshot::verify(&snapshot.path, settings.cluster)?;
         }
         let opened = snapshot::open(&snapshot.path, settings.cluster)?;

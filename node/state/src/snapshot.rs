@@ -67,7 +67,7 @@ impl Snapshot {
     }
 
     /// True if the snapshot is a folder with a page list, rather than a single file.
-    pub fn has_pages(&self) -> bool {
+    pub fn is_paged(&self) -> bool {
         self.path.extension().is_some_and(|extension| extension == "pages")
     }
 

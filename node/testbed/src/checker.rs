@@ -27,7 +27,7 @@ type Position = (u64, u32);
 
 /// Normalizes an outcome by removing what only later answers to the same transaction contain, so that it
 /// equals the first answer.
-fn first_answer(outcome: &Outcome) -> Outcome {
+fn normalize_outcome(outcome: &Outcome) -> Outcome {
     let mut outcome = outcome.clone();
     match &mut outcome {
         Outcome::Done(success) => success.repeated = false,
@@ -162,7 +162,7 @@ fn matches_transaction(decision: &Decision, sent: &Transaction) -> bool {
 
 /// For each index that an answer names, the first time at which a client knew this index or a later
 /// one.
-fn first_known(ops: &[Op]) -> BTreeMap<u64, Duration> {
+fn first_seen_times(ops: &[Op]) -> BTreeMap<u64, Duration> {
     let mut known: BTreeMap<u64, Duration> = BTreeMap::new();
     for attempt in ops.iter().flat_map(|op| &op.attempts) {
         if let Some((index, _)) = attempt.reply.as_ref().ok().and_then(position) {
@@ -228,7 +228,7 @@ impl<'a> Decisions<'a> {
             Some(refusal) if is_unrecorded_refusal(answer) => Some(*refusal),
             _ => recorded,
         };
-        stored.is_some_and(|stored| first_answer(stored) == *answer)
+        stored.is_some_and(|stored| normalize_outcome(stored) == *answer)
     }
 }
 
@@ -237,7 +237,7 @@ impl<'a> Decisions<'a> {
 pub fn acknowledged_once(ops: &[Op], entries: &[Entry]) -> Violations {
     let mut violations = Violations::new();
     let decisions = Decisions::index(entries, &mut violations);
-    let known_since = first_known(ops);
+    let known_since = first_seen_times(ops);
 
     for op in ops {
         let identity = (op.caller.clone(), op.request);
@@ -246,7 +246,7 @@ pub fn acknowledged_once(ops: &[Op], entries: &[Entry]) -> Violations {
             .get(&identity)
             .filter(|decision| matches_transaction(decision, &op.transaction))
             .map(|decision| &decision.outcome);
-        for answer in op.answers().map(first_answer) {
+        for answer in op.answers().map(normalize_outcome) {
             if !decisions.contains(&identity, recorded, &answer) {
                 violations
                     .push(format!("{} was answered {answer:?}, the ledger has {recorded:?}", op.request));
@@ -304,13 +304,13 @@ fn is_internal(decision: &Decision) -> bool {
 }
 
 /// Checks that every outcome is known.
-pub fn all_known(ops: &[Op]) -> Violations {
+pub fn all_outcomes_known(ops: &[Op]) -> Violations {
     let unknown = ops.iter().filter(|op| op.is_unknown());
     unknown.map(|op| format!("the outcome of {} is still unknown", op.request)).collect()
 }
 
 /// Checks that every answer is of the expected kind.
-pub fn as_expected(ops: &[Op]) -> Violations {
+pub fn outcomes_as_expected(ops: &[Op]) -> Violations {
     let mut violations = Violations::new();
     for op in ops {
         for attempt in &op.attempts {

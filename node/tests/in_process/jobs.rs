@@ -11,7 +11,7 @@ use client::v1::transaction::Call;
 use client::v1::{self as pb, DebitAccount, DebitReason, Reason};
 use client::{Caller, Error, InstitutionKind, Insurance, Payee, RequestId, Side, Yuan};
 use node::Node;
-use node::trust::issue::{Authority, DAY, from_now};
+use node::trust::issue::{Authority, DAY, validity_from_now};
 use std::fs;
 use tonic::{Code, Request};
 
@@ -240,7 +240,8 @@ async fn a_member_of_staff_sends_in_her_own_name_and_may_name_an_approver() {
 #[test]
 fn a_province_issues_the_certificates_of_its_own_jobs_only() {
     let nation = Nation::new();
-    let own = Authority::create(&nation.path("jiangsu"), "gongji", from_now(DAY)).expect("an authority");
+    let own =
+        Authority::create(&nation.path("jiangsu"), "gongji", validity_from_now(DAY)).expect("an authority");
     for (text, is_accepted) in [
         ("gateway/32", true),
         ("bridge/32", true),
@@ -252,7 +253,7 @@ fn a_province_issues_the_certificates_of_its_own_jobs_only() {
         ("staff/410100/zhang", false),
         ("staff/national/wang", false),
     ] {
-        let folder = nation.certificate_of(&own, "client", &[text], from_now(DAY));
+        let folder = nation.certificate_of(&own, "client", &[text], validity_from_now(DAY));
         fs::copy(nation.path("jiangsu/ca.crt"), folder.join("32.crt")).expect("copied");
         let keys = Keyring::open(folder).expect("a keyring").keys();
         assert_eq!(keys.authorities().own(keys.pair(&Purpose::Read)).is_ok(), is_accepted, "{text}");

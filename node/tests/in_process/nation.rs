@@ -4,7 +4,7 @@ use crate::single_node::{member, settings};
 use crate::support::TIMEOUT;
 use client::trust::{Keyring, Name, NodeConnector, Purpose};
 use client::{Caller, Client, InstitutionKind};
-use node::trust::issue::{Authority, DAY, from_now};
+use node::trust::issue::{Authority, DAY, validity_from_now};
 use node::{Node, Settings};
 use proto::v1 as pb;
 use proto::v1::cluster_client::ClusterClient;
@@ -42,8 +42,8 @@ pub struct Nation {
 impl Nation {
     pub fn new() -> Nation {
         let dir = tempfile::tempdir().expect("a folder");
-        let authority =
-            Authority::create(&dir.path().join("ca"), "gongji", from_now(100 * DAY)).expect("an authority");
+        let authority = Authority::create(&dir.path().join("ca"), "gongji", validity_from_now(100 * DAY))
+            .expect("an authority");
         Nation { dir, authority }
     }
 
@@ -73,7 +73,7 @@ impl Nation {
     }
 
     pub fn certificate(&self, folder: &str, names: &[&str]) -> PathBuf {
-        self.certificate_of(&self.authority, folder, names, from_now(100 * DAY))
+        self.certificate_of(&self.authority, folder, names, validity_from_now(100 * DAY))
     }
 
     /// A self-made certificate with the name of the nation's authority.

@@ -6,7 +6,7 @@ use crate::support::{status_of, stop, wait_for};
 use client::{Caller, Client, Keyring};
 use node::offline::backup::{Founder, recover};
 use node::raft::Member;
-use node::trust::issue::{Authority, DAY, from_now};
+use node::trust::issue::{Authority, DAY, validity_from_now};
 use node::{Node, Settings};
 use proto::v1 as pb;
 use proto::v1::cluster_client::ClusterClient;
@@ -163,7 +163,7 @@ fn list_of_holds(nation: &Nation, key: &str, day: u32, holders: &[&Path]) -> Str
     };
     let list = rcgen::CertificateRevocationListParams {
         this_update: (SystemTime::UNIX_EPOCH + day * DAY).into(),
-        next_update: from_now(DAY).end.into(),
+        next_update: validity_from_now(DAY).end.into(),
         crl_number: u64::from(day).into(),
         issuing_distribution_point: None,
         revoked_certs: holders.iter().map(hold).collect(),
@@ -197,7 +197,7 @@ async fn only_a_later_list_of_its_authority_lifts_a_hold_and_does_so_at_all_node
 
 /// An authority in the folder `issuing`, whose certificate the nation has signed.
 fn intermediate(nation: &Nation) -> Authority {
-    Authority::create(&nation.path("issuing"), "gongji", from_now(DAY)).expect("an authority");
+    Authority::create(&nation.path("issuing"), "gongji", validity_from_now(DAY)).expect("an authority");
     let read = |path| fs::read_to_string(nation.path(path)).expect("a file");
     let key = |path| rcgen::KeyPair::from_pem(&read(path)).expect("a key");
     let root = rcgen::Issuer::from_ca_cert_pem(&read("ca/ca.crt"), key("ca/ca.key")).expect("an authority");
@@ -214,7 +214,8 @@ fn intermediate(nation: &Nation) -> Authority {
 async fn the_list_of_an_intermediate_authority_reaches_the_leader_and_outlasts_a_restore() {
     let nation = Nation::new();
     let nodes = nation.formed_of(vec![nation.settings(), nation.settings_of(OTHER, "other")]).await;
-    let stolen = nation.certificate_of(&intermediate(&nation), "stolen", &["province/41"], from_now(DAY));
+    let stolen =
+        nation.certificate_of(&intermediate(&nation), "stolen", &["province/41"], validity_from_now(DAY));
     let chain = ["stolen/own.crt", "issuing/ca.crt"].map(|file| fs::read(nation.path(file)).expect("read"));
     fs::write(stolen.join("own.crt"), chain.concat()).expect("written");
     try_handshake(&stolen, nodes[0].api_address()).await.expect("it is valid");
@@ -239,7 +240,8 @@ async fn the_list_of_an_intermediate_authority_reaches_the_leader_and_outlasts_a
 async fn the_status_names_a_wrongly_signed_list_of_an_intermediate_authority() {
     let nation = Nation::new();
     let nodes = nation.formed_of(vec![nation.settings()]).await;
-    let stolen = nation.certificate_of(&intermediate(&nation), "stolen", &["province/41"], from_now(DAY));
+    let stolen =
+        nation.certificate_of(&intermediate(&nation), "stolen", &["province/41"], validity_from_now(DAY));
     let chain = ["stolen/own.crt", "issuing/ca.crt"].map(|file| fs::read(nation.path(file)).expect("read"));
     fs::write(stolen.join("own.crt"), chain.concat()).expect("written");
     revoke(&nation, "issuing", "province/41", "stolen");

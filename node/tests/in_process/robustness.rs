@@ -63,7 +63,7 @@ async fn the_largest_transactions_that_a_node_accepts_are_decoded_by_every_follo
         call: Some(pb::transaction::Call::SetPriority(pb::SetPriority {
             beneficiary: person.clone(),
             // Short names: few bytes in the message, many in the entry.
-            order: vec!["1-0".to_string(); node::wire::MAX_ORDER],
+            order: vec!["1-0".to_string(); node::wire::MAX_PRIORITY_ORDER_LEN],
         })),
         ..Default::default()
     };

@@ -8,7 +8,7 @@ use client::trust::{Authorities, Keyring, NodeConnector, Purpose};
 use client::{Caller, Client, Error, InstitutionKind};
 use ledger::codec;
 use node::state::batch::SignedTransactions;
-use node::trust::issue::{Authority, DAY, from_now};
+use node::trust::issue::{Authority, DAY, validity_from_now};
 use node::{Node, Settings};
 use proto::v1 as pb;
 use std::fs;
@@ -150,10 +150,10 @@ async fn a_tree_is_repaired_although_its_senders_certificates_have_a_new_authori
     node.shutdown().await;
 
     damage(&nation.path("data/tree/0"));
-    let other =
-        Authority::create(&nation.path("other"), "gongji", from_now(100 * DAY)).expect("an authority");
+    let other = Authority::create(&nation.path("other"), "gongji", validity_from_now(100 * DAY))
+        .expect("an authority");
     let keyring = |folder: &str, name: &str| {
-        let folder = nation.certificate_of(&other, folder, &[name], from_now(100 * DAY));
+        let folder = nation.certificate_of(&other, folder, &[name], validity_from_now(100 * DAY));
         fs::copy(nation.path("other/ca.crt"), folder.join("ca.crt")).expect("copied");
         Keyring::open(folder).expect("a keyring")
     };

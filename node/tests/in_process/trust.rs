@@ -3,7 +3,7 @@
 use crate::nation::{NODE, Nation, try_handshake};
 use crate::support::peer_header;
 use client::trust::{Keyring, NodeConnector, Purpose};
-use node::trust::issue::{Authority, DAY, from_now};
+use node::trust::issue::{Authority, DAY, validity_from_now};
 use node::{Node, Settings};
 use proto::status::reason_of;
 use proto::v1 as pb;
@@ -19,15 +19,16 @@ async fn who_has_no_good_certificate_gets_no_answer() {
     let node = nation.formed().await;
     let own = |folder: &str, names: &[&str]| nation.certificate(folder, names);
     let stranger =
-        Authority::create(&nation.path("stranger"), "gongji", from_now(DAY)).expect("an authority");
-    let other = Authority::create(&nation.path("other"), "test", from_now(DAY)).expect("an authority");
+        Authority::create(&nation.path("stranger"), "gongji", validity_from_now(DAY)).expect("an authority");
+    let other =
+        Authority::create(&nation.path("other"), "test", validity_from_now(DAY)).expect("an authority");
     let past = SystemTime::now() - 9 * DAY..SystemTime::now() - DAY;
     let future = SystemTime::now() + DAY..SystemTime::now() + 9 * DAY;
     let by = |by: &Authority, folder: &str, valid| nation.certificate_of(by, folder, &["national"], valid);
     let cases = [
         ("a good one", own("good", &["province/32"]), None),
-        ("by a stranger", by(&stranger, "strange", from_now(DAY)), Some("UnknownCA")),
-        ("of another ledger", by(&other, "foreign", from_now(DAY)), Some("")),
+        ("by a stranger", by(&stranger, "strange", validity_from_now(DAY)), Some("UnknownCA")),
+        ("of another ledger", by(&other, "foreign", validity_from_now(DAY)), Some("")),
         ("expired", by(&nation.authority, "past", past), Some("Expired")),
         ("not valid yet", by(&nation.authority, "future", future), Some("Expired")),
         ("a node's with a second name", own("two", &["node/41000001", "national"]), Some("")),
@@ -54,7 +55,8 @@ async fn who_has_no_good_certificate_gets_no_answer() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_provinces_authority_vouches_for_its_own_province_only() {
     let nation = Nation::new();
-    let henan = Authority::create(&nation.path("henan"), "gongji", from_now(DAY)).expect("an authority");
+    let henan =
+        Authority::create(&nation.path("henan"), "gongji", validity_from_now(DAY)).expect("an authority");
     let settings = nation.settings();
     fs::copy(nation.path("henan/ca.crt"), nation.path("node/41.crt")).expect("copied");
     let settings =
@@ -70,7 +72,8 @@ async fn a_provinces_authority_vouches_for_its_own_province_only() {
         (&["operator"], false),
         (&["node/41000001"], false),
     ] {
-        let folder = nation.certificate_of(&henan, &names[0].replace('/', "-"), names, from_now(DAY));
+        let folder =
+            nation.certificate_of(&henan, &names[0].replace('/', "-"), names, validity_from_now(DAY));
         let connected = try_handshake(&folder, node.api_address()).await;
         assert_eq!(connected.is_ok(), good, "{names:?}: {connected:?}");
     }

@@ -24,7 +24,7 @@ use ledger::{Call, Day, Institution, MedType, Person, RelationId};
 use proto::v1::{self as pb, fund_quota, party::Who, set_quota, set_tariff, transaction::Call as PbCall};
 
 /// The maximum number of relations in a beneficiary's priority order of donors.
-pub const MAX_ORDER: usize = 256;
+pub const MAX_PRIORITY_ORDER_LEN: usize = 256;
 /// The most days in each list of a calendar.
 pub const MAX_CALENDAR_DAYS: usize = 366;
 /// The maximum number of key fingerprints in a request. The ledger's rule has a lower limit.
@@ -34,10 +34,10 @@ const MAX_FINGERPRINTS: usize = 16;
 // here.
 conversions! {
     SetCalendar { year by year, holidays, workdays }
-    SetInsuranceStatus { person, status by settable_status }
+    SetInsuranceStatus { person, status by read_settable_status }
     ActivateRules { level by level }
     SetDirectLimits { relation, limits by limits_or_none }
-    BookCredit { person, amount, kind by or_contribution, reference, period }
+    BookCredit { person, amount, kind by credit_kind_or_default, reference, period }
     Credential { kind, holder }
     Enrolment { insurance, area }
 }
@@ -53,7 +53,7 @@ fn level(number: &u32) -> Result<u16, BadField> {
 }
 
 /// Reads a status that an agency may set. The other statuses have their own transaction types.
-fn settable_status(number: &i32) -> Result<InsuranceStatus, BadField> {
+fn read_settable_status(number: &i32) -> Result<InsuranceStatus, BadField> {
     match read_insurance_status("", *number)? {
         InsuranceStatus::Terminated => Err("is set by terminate_insurance")?,
         InsuranceStatus::Deceased => Err("is set by register_death")?,
@@ -61,7 +61,7 @@ fn settable_status(number: &i32) -> Result<InsuranceStatus, BadField> {
     }
 }
 
-fn or_contribution(number: &i32) -> Result<CreditKind, BadField> {
+fn credit_kind_or_default(number: &i32) -> Result<CreditKind, BadField> {
     if *number == 0 { Ok(CreditKind::Contribution) } else { CreditKind::read(number) }
 }
 
@@ -126,7 +126,7 @@ crate::tests::values::random_structs! {
 
 impl Read<Vec<String>> for Vec<RelationId> {
     fn read(order: &Vec<String>) -> Result<Vec<RelationId>, BadField> {
-        list(order, MAX_ORDER, "relations")
+        list(order, MAX_PRIORITY_ORDER_LEN, "relations")
     }
 }
 

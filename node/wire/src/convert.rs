@@ -65,7 +65,7 @@ texts! {
     PaymentId: parse_payment, format_payment;
     RefundId: parse_refund, format_refund;
     CaseId: parse_case, format_case;
-    FileNumber: parse_file, format_file;
+    FileNumber: parse_file_number, format_file_number;
     MedType: parse_med_type, format_med_type;
     Option<Reference>: parse_reference, format_reference;
     Fen: parse_yuan, format_yuan;

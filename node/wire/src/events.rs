@@ -4,7 +4,7 @@ mod kinds;
 
 use super::BadField;
 use super::convert::{Read, Write, write_conversions};
-use super::text::{format_fen, format_relation};
+use super::text::{format_relation, format_signed_yuan};
 use ledger::decision::{LegPaid, LegRefunded, ProvinceSpent, Retained, Skipped};
 use ledger::{Event, Refusal};
 use proto::v1::{self as pb, event::Kind};
@@ -57,7 +57,7 @@ write_conversions! {
 
 impl Write<pb::ProvinceSpent> for ProvinceSpent {
     fn write(&self) -> pb::ProvinceSpent {
-        pb::ProvinceSpent { province: self.province.write(), spent: format_fen(self.fen()) }
+        pb::ProvinceSpent { province: self.province.write(), spent: format_signed_yuan(self.fen()) }
     }
 }
 

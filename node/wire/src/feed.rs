@@ -5,7 +5,7 @@ use super::text::{
 };
 use super::{event_to_proto, stamp_to_proto};
 use ledger::Event;
-use ledger::query::feed::{Concerned, EventContext, FeedParty, PartyRole, Posting, PostingKind};
+use ledger::query::feed::{EventAudience, EventContext, FeedParty, PartyRole, Posting, PostingKind};
 use proto::v1 as pb;
 
 /// Writes the event with this number among those of its transaction. The caller, the parties and the postings
@@ -14,7 +14,7 @@ pub fn feed_event_to_proto(
     context: &EventContext,
     number: usize,
     event: &Event,
-    concerned: &Concerned,
+    concerned: &EventAudience,
 ) -> pb::FeedEvent {
     pb::FeedEvent {
         id: format!("{}-{number}", format_position(context.position)),

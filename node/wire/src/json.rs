@@ -98,7 +98,7 @@ impl JsonCodec {
     }
 
     /// Writes a message as a JSON value without fields that have their default.
-    pub fn write_short<M: Message>(&self, message: &M) -> Value {
+    pub fn write_compact<M: Message>(&self, message: &M) -> Value {
         let skip_defaults = true;
         write(&self.to_dynamic(message), skip_defaults)
     }

@@ -57,15 +57,15 @@ pub mod transaction_types;
 mod tests;
 
 pub use answers::*;
-pub use calls::{MAX_CALENDAR_DAYS, MAX_ORDER};
+pub use calls::{MAX_CALENDAR_DAYS, MAX_PRIORITY_ORDER_LEN};
 pub use events::event_to_proto;
 pub use feed::*;
 pub use movements::*;
 pub use policy::{policy_from_proto, policy_to_proto};
 pub use records::*;
 pub use text::{
-    format_day, format_digest, format_fen, format_fingerprint, format_institution, format_month,
-    format_person, format_yuan, parse_fingerprint, stamp_to_proto,
+    format_day, format_digest, format_fingerprint, format_institution, format_month, format_person,
+    format_signed_yuan, format_yuan, parse_fingerprint, stamp_to_proto,
 };
 
 use calls::call_from_proto;
@@ -135,7 +135,7 @@ pub fn transaction_from_proto(transaction: &pb::Transaction) -> Result<Transacti
     Ok(Transaction {
         request: in_field("request_id", text::parse_request_id(&transaction.request_id))?,
         caller: caller_from_proto(transaction.caller.as_ref())?,
-        not_after: stamp_if_given("not_after", &transaction.not_after)?,
+        not_after: optional_stamp_from_proto("not_after", &transaction.not_after)?,
         signature: transaction.signature.to_vec(),
         call: call_from_proto(required("call", &transaction.call)?)?,
     })
@@ -197,7 +197,7 @@ pub fn insurance_to_proto(
 }
 
 /// Reads a province for a filter. An empty field means all provinces.
-pub fn province_if_given(field: &str, province: &str) -> Result<Option<Province>, BadField> {
+pub fn optional_province_from_proto(field: &str, province: &str) -> Result<Option<Province>, BadField> {
     if province.is_empty() { Ok(None) } else { in_field(field, text::parse_province(province)).map(Some) }
 }
 
@@ -242,7 +242,7 @@ pub fn stamp_from_proto(field: &str, stamp: &Timestamp) -> Result<Stamp, BadFiel
     in_field(field, text::parse_stamp(stamp.seconds, stamp.nanos))
 }
 
-fn stamp_if_given(field: &str, stamp: &Option<Timestamp>) -> Result<Option<Stamp>, BadField> {
+fn optional_stamp_from_proto(field: &str, stamp: &Option<Timestamp>) -> Result<Option<Stamp>, BadField> {
     stamp.as_ref().map(|stamp| stamp_from_proto(field, stamp)).transpose()
 }
 

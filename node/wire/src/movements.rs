@@ -5,8 +5,8 @@ use super::enums::{read_use, write_use};
 use super::events::{skipped_from_proto, skipped_to_proto};
 use super::invoice::HasInvoice;
 use super::text::{
-    self, format_area, format_case, format_fen, format_institution, format_payment, format_position,
-    format_relation,
+    self, format_area, format_case, format_institution, format_payment, format_position, format_relation,
+    format_signed_yuan,
 };
 use super::{BadField, in_field, required, stamp_from_proto, stamp_to_proto};
 use ledger::Month;
@@ -34,11 +34,11 @@ pub fn movement_to_proto(movement: &Movement) -> pb::Movement {
         payer: format_area(movement.payer),
         payee: format_area(movement.payee),
         usage: write_use(movement.usage),
-        amount: format_fen(movement.fen.into()),
+        amount: format_signed_yuan(movement.fen.into()),
         relation: movement.relation.map(format_relation).unwrap_or_default(),
         institution: movement.institution.map(format_institution).unwrap_or_default(),
         skipped: skipped_to_proto(&movement.skipped),
-        file: movement.file.map(text::format_file),
+        file: movement.file.map(text::format_file_number),
         ..Default::default()
     }
     .with_invoice(movement.invoice.as_ref())
@@ -59,7 +59,7 @@ pub fn movement_from_proto(movement: &pb::Movement) -> Result<Movement, BadField
     let amount = movement.amount.strip_prefix('-').unwrap_or(&movement.amount);
     let fen = in_field("amount", text::parse_yuan(amount))?.get() as i64; // below 2^63
     Ok(Movement {
-        file: in_field("file", movement.file.as_deref().map(text::parse_file).transpose())?,
+        file: in_field("file", movement.file.as_deref().map(text::parse_file_number).transpose())?,
         position: in_field("position", text::parse_position(&movement.position))?,
         line,
         at: stamp_from_proto("at", required("at", &movement.at)?)?,

@@ -7,8 +7,10 @@ mod fuzz;
 mod malformed;
 pub(super) mod values;
 
-use super::calls::MAX_ORDER;
-use super::text::{format_day, format_difference, format_fen, format_reference, format_sum, format_yuan};
+use super::calls::MAX_PRIORITY_ORDER_LEN;
+use super::text::{
+    format_day, format_difference, format_reference, format_signed_yuan, format_sum, format_yuan,
+};
 use super::*;
 use ledger::command::{
     AreaTerms, Credential, CredentialKind, Expiry, InsuranceStatus, Invoice, Party, Premium, Spend, Tariff,

@@ -152,15 +152,15 @@ pub fn format_position(position: Position) -> String {
     // An index has up to 20 digits, and an offset up to 5.
     const MAX_BYTES: usize = 20 + 1 + 5;
     let mut buffer = [0; MAX_BYTES];
-    let hyphen = digits_before(&mut buffer, MAX_BYTES, u64::from(position.offset)) - 1;
+    let hyphen = write_digits_backwards(&mut buffer, MAX_BYTES, u64::from(position.offset)) - 1;
     buffer[hyphen] = b'-';
-    let start = digits_before(&mut buffer, hyphen, position.index);
+    let start = write_digits_backwards(&mut buffer, hyphen, position.index);
     ascii_string(&buffer[start..])
 }
 
 /// Writes the digits of a number backwards into the buffer, before the index `end`. Returns the index of the
 /// first digit.
-fn digits_before(buffer: &mut [u8], end: usize, number: u64) -> usize {
+fn write_digits_backwards(buffer: &mut [u8], end: usize, number: u64) -> usize {
     let mut at = end;
     let mut rest = number;
     loop {
@@ -259,7 +259,7 @@ pub fn format_med_type(kind: MedType) -> String {
 }
 
 /// Reads a case number. Refuses identity numbers.
-pub fn parse_file(text: &str) -> Result<FileNumber, Problem> {
+pub fn parse_file_number(text: &str) -> Result<FileNumber, Problem> {
     if text.is_empty() {
         return Err("is empty");
     }
@@ -271,7 +271,7 @@ pub fn parse_file(text: &str) -> Result<FileNumber, Problem> {
 }
 
 /// Writes a case number.
-pub fn format_file(file: FileNumber) -> String {
+pub fn format_file_number(file: FileNumber) -> String {
     file.as_str().to_owned()
 }
 

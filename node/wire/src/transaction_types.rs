@@ -80,7 +80,7 @@ type Comments = HashMap<Vec<i32>, String>;
 
 fn read_transaction_types() -> Vec<TransactionType> {
     let transaction = POOL.get_message_by_name("gongji.v1.Transaction").expect("the API has transactions");
-    let comments = comments_beside(&transaction);
+    let comments = file_comments(&transaction);
     let calls = transaction.oneofs().find(|oneof| oneof.name() == "call").expect("a transaction has a call");
     let mut transaction_types: Vec<TransactionType> =
         calls.fields().filter_map(|call| read_transaction_type(&call, &comments)).collect();
@@ -89,7 +89,7 @@ fn read_transaction_types() -> Vec<TransactionType> {
 }
 
 /// The comments of the file that has this message.
-fn comments_beside(message: &MessageDescriptor) -> Comments {
+fn file_comments(message: &MessageDescriptor) -> Comments {
     let info = message.parent_file_descriptor_proto().source_code_info.as_ref();
     let locations = info.expect("the descriptors have comments").location.iter();
     let comments = locations.filter_map(|location| {

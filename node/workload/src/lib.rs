@@ -9,7 +9,7 @@ mod sample;
 mod traffic;
 
 pub use bills::Revision;
-pub use traffic::{Creation, Kind, Mix, RefundablePayment, Traffic, TrafficProfile, unique_name};
+pub use traffic::{Creation, Kind, Mix, RefundablePayment, Traffic, TrafficProfile, unique_reference};
 
 use client::v1::set_quota::Expiry;
 use client::v1::{self, transaction::Call};
@@ -247,17 +247,22 @@ pub struct Family {
 impl Family {
     /// Enrols the donor and the beneficiary, and credits their accounts.
     pub fn enrol(&self, fen: u64, now: SystemTime) -> Vec<Request> {
-        self.enrol_beside(&[], fen, now)
+        self.enrol_with_external_areas(&[], fen, now)
     }
 
     /// Enrols the donor and the beneficiary without credits, for externally held accounts.
     pub fn enrol_without_credit(&self) -> Vec<Request> {
-        self.enrol_beside(&[self.donor_area, self.area], 0, UNIX_EPOCH)
+        self.enrol_with_external_areas(&[self.donor_area, self.area], 0, UNIX_EPOCH)
     }
 
     /// Enrols the donor and the beneficiary. Their accounts are credited, except in `external_areas`, where
     /// accounts are externally held.
-    pub fn enrol_beside(&self, external_areas: &[&str], fen: u64, now: SystemTime) -> Vec<Request> {
+    pub fn enrol_with_external_areas(
+        &self,
+        external_areas: &[&str],
+        fen: u64,
+        now: SystemTime,
+    ) -> Vec<Request> {
         let enrol_in = |person: &str, insurance, area: &str| {
             if external_areas.contains(&area) {
                 enrol_without_credit(person, insurance, area)

@@ -179,14 +179,14 @@ impl Traffic {
             {
                 family.propose()
             }
-            Kind::FundQuota => family.fund_quota(fen, unique_name(rng, now)),
+            Kind::FundQuota => family.fund_quota(fen, unique_reference(rng, now)),
             Kind::Revise if let Some(lowered) = bills.lower(rng) => lowered.into_request(),
             Kind::Undo if let Some(undoing) = bills.undo() => undoing.into_request(),
             Kind::LateRevision if let Some(late) = bills.outdated() => late.into_request(),
             Kind::RepeatedRevision if let Some(again) = bills.latest(rng) => again.into_request(),
             Kind::Bill | Kind::Revise | Kind::Undo | Kind::LateRevision | Kind::RepeatedRevision => {
                 let institution = if rng.random() { hospital(family.area) } else { pharmacy(family.area) };
-                let mut first = Revision::first(beneficiary, institution, unique_name(rng, now), fen);
+                let mut first = Revision::first(beneficiary, institution, unique_reference(rng, now), fen);
                 first.exact = !is_unusual(rng);
                 bills.issue(first, rng).into_request()
             }
@@ -327,7 +327,7 @@ impl Traffic {
 
 /// A reference for a bill or a freeze. It includes the time, so that it differs from those of an earlier run
 /// with the same seed.
-pub fn unique_name(rng: &mut SmallRng, now: SystemTime) -> String {
+pub fn unique_reference(rng: &mut SmallRng, now: SystemTime) -> String {
     let millis = now.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis() as u64;
     format!("{millis:x}{:016x}", rng.random::<u64>())
 }

@@ -56,12 +56,13 @@ pub fn lists(pool: &DescriptorPool) -> Result<String, Box<dyn Error>> {
     // Keep those that have a list, or contain a message that is kept. Each round finds one more.
     let mut with_lists: Vec<MessageDescriptor> = Vec::new();
     loop {
-        let has_list = |message: &MessageDescriptor| {
+        let is_review_file = |message: &MessageDescriptor| {
             message.fields().any(|field| {
                 field.is_list() || field.kind().as_message().is_some_and(|inner| with_lists.contains(inner))
             })
         };
-        let next = found.iter().find(|message| !with_lists.contains(message) && has_list(message)).cloned();
+        let next =
+            found.iter().find(|message| !with_lists.contains(message) && is_review_file(message)).cloned();
         match next {
             Some(message) => with_lists.push(message),
             None => break,

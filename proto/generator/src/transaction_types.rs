@@ -11,7 +11,7 @@ const ENROL_AND_PROPOSE: &str = "EnrolAndPropose";
 
 /// The transaction types whose messages differ from the ledger's types. `node/wire/src/calls.rs` converts
 /// them.
-const BY_HAND: [&str; 15] = [
+const MANUAL_CONVERSIONS: [&str; 15] = [
     "ProposeRelation",
     ENROL_AND_PROPOSE,
     "BookCredit",
@@ -76,7 +76,9 @@ pub fn calls(api: &DescriptorPool) -> String {
         _ => format!("Call::{name}(payload) => PbCall::{name}(payload.write()),\n"),
     });
     let conversions = concat_map(
-        transaction_types.iter().filter(|transaction_type| !BY_HAND.contains(&transaction_type.name())),
+        transaction_types
+            .iter()
+            .filter(|transaction_type| !MANUAL_CONVERSIONS.contains(&transaction_type.name())),
         |transaction_type| {
             format!("    {} {{ {} }}\n", transaction_type.name(), fields(transaction_type).join(", "))
         },

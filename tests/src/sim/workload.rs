@@ -112,7 +112,8 @@ impl Workload {
         let policy = Some(wire::policy_to_proto(policy));
         let genesis = workload::begin(v1::Genesis { cluster, policy }, &AREAS, system_time(opening));
         let external_areas: &[&str] = if self.has_revisions { &AREAS } else { &[] };
-        let enrol = |family: &Family| family.enrol_beside(external_areas, CREDIT_FEN, system_time(now));
+        let enrol =
+            |family: &Family| family.enrol_with_external_areas(external_areas, CREDIT_FEN, system_time(now));
         genesis.into_iter().chain(self.traffic.families.iter().flat_map(enrol)).collect()
     }
 

@@ -1,7 +1,7 @@
 //! An account as the ledger has it, and the targets that follow for the book.
 
 use super::version::Position;
-use crate::call::{Action, fen, signed_fen};
+use crate::call::{Action, fen, parse_signed_fen};
 use crate::error::{Result, unreadable};
 use crate::keeping::millis;
 use crate::ledger::time_of;
@@ -103,7 +103,7 @@ impl LedgerAccount {
         });
         Ok(LedgerAccount {
             total: fen(&row.total)?,
-            spent: signed_fen(&row.spent)?,
+            spent: parse_signed_fen(&row.spent)?,
             applications,
             freed_index: (fen(&row.available)? > 0).then_some(index),
             is_uncovered: row.uncovered,

@@ -28,7 +28,7 @@ struct Sums {
 
 /// Fails with the totals, unless no balance changes or the operator has agreed. `has_begun` is false at a
 /// book's first take-over.
-pub async fn ensure_agreed(
+pub async fn ensure_adjustments_approved(
     bridge: &Bridge,
     store: &mut Store,
     balances: Balances,

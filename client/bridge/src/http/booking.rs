@@ -14,7 +14,7 @@
 use super::account::{Application, LedgerAccount, Target};
 use super::book::{Answer, Call, Decision, Figures};
 use super::owner::Owner;
-use super::parties::{NO_ACCOUNT, Obstacle, Parties, Reported, TOO_LITTLE};
+use super::parties::{INSUFFICIENT_BALANCE, NO_ACCOUNT, Obstacle, Parties, Reported};
 use super::version::{Position, Version, short_hash};
 use crate::call::{Action, funding_reference};
 use crate::request::LedgerRequest;
@@ -199,7 +199,7 @@ impl<P: Parties> Booking<'_, P> {
         for target in &job.targets {
             match self.reach(target).await {
                 // The money is not there. Later targets may need less, because the quota has ended since.
-                Ok(()) | Err(TOO_LITTLE) => {}
+                Ok(()) | Err(INSUFFICIENT_BALANCE) => {}
                 Err(refusal @ Obstacle::Refused(_))
                     if refusal != NO_ACCOUNT && self.is_for_new_quota(target) => {}
                 Err(obstacle) => return Err(obstacle),
@@ -227,7 +227,7 @@ impl<P: Parties> Booking<'_, P> {
                 return Ok(());
             }
             let Some((action, amount)) = next_call(&version, target) else { return Ok(()) };
-            self.check_account_fits(target)?;
+            self.check_account_history(target)?;
             let application = frozen_application(&version, target);
             let mut call = self.prepare(&version, target, action, amount, application);
             if let Some(entry) = &target.entry
@@ -243,8 +243,8 @@ impl<P: Parties> Booking<'_, P> {
             if is_opening && result == Err(Obstacle::NoEffect) {
                 result = self.set_version(target).await;
             }
-            if action == Action::Freeze && result == Err(TOO_LITTLE) {
-                self.freeze_what_is_free(&version, target, amount).await?;
+            if action == Action::Freeze && result == Err(INSUFFICIENT_BALANCE) {
+                self.freeze_partially(&version, target, amount).await?;
             }
             result?;
         }
@@ -262,7 +262,7 @@ impl<P: Parties> Booking<'_, P> {
 
     /// Fails if the account is new although the person has spent before. Even a freeze would give it a
     /// version, and the past payments would then be charged.
-    fn check_account_fits(&self, target: &Target) -> Result<(), Obstacle> {
+    fn check_account_history(&self, target: &Target) -> Result<(), Obstacle> {
         let Some(Reported { figures, .. }) = &self.report.reported else { return Ok(()) };
         if figures.is_new() && target.spent_before() != 0 && !self.job.may_adjust {
             return Err(Obstacle::NewAccount);
@@ -272,7 +272,7 @@ impl<P: Parties> Booking<'_, P> {
 
     /// Freezes as much of `amount` as the account has free. Otherwise, its owner could spend each new
     /// contribution before the whole amount is there.
-    async fn freeze_what_is_free(
+    async fn freeze_partially(
         &mut self,
         version: &Version,
         target: &Target,

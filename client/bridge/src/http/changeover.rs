@@ -3,11 +3,11 @@
 //! The ledger's list says what the book must show on either side of a changeover, so these commands only wait for the
 //! date, and then do what the service does. The service itself waits while the ledger keeps the accounts.
 
-use super::adjustment::{Balances, ensure_agreed};
+use super::adjustment::{Balances, ensure_adjustments_approved};
 use super::bridge::Bridge;
 use super::mirror;
 use super::store::{Scan, Store, TakeOver};
-use super::survey::has_been_called;
+use super::survey::has_bridge_versions;
 use crate::error::{BridgeError, Exit, Result};
 use crate::keeping::{
     AccountKeeping, MAX_CONCURRENT_RELEASES, TICK_INTERVAL, Task, ledger_keeps_accounts, release,
@@ -54,9 +54,9 @@ pub async fn take_over(bridge: &Bridge, balances: Balances) -> Result<String> {
     let has_begun = match store.state.take_over {
         TakeOver::Done => true,
         TakeOver::Needed => false,
-        TakeOver::Unknown => has_been_called(bridge, &mut store).await? == Some(true),
+        TakeOver::Unknown => has_bridge_versions(bridge, &mut store).await? == Some(true),
     };
-    ensure_agreed(bridge, &mut store, balances, has_begun).await?;
+    ensure_adjustments_approved(bridge, &mut store, balances, has_begun).await?;
     store.state.take_over = TakeOver::Done;
     store.commit()?;
 

@@ -5,7 +5,7 @@ mod applications;
 use super::book::{Answer, Book, Call, Decision, Figures, MAX_REFERENCE_LENGTH, MAX_VERSION_LENGTH};
 use super::bridge::Bridge;
 use super::version::Version;
-use crate::call::{Action, UNKNOWN_PERSON, reason_word};
+use crate::call::{Action, UNKNOWN_PERSON, reason_name};
 use crate::error::{BridgeError, Exit, Result};
 use crate::examination::{self, AMOUNT, MIN_BALANCE, TestAccount, unsuitable_account};
 use crate::ledger::{check_ledger, ledger_error};
@@ -92,7 +92,7 @@ fn result_word(decision: Decision) -> &'static str {
     match decision {
         Decision::Done => "OK",
         Decision::VersionDiffers => "VERSION_DIFFERS",
-        Decision::Refused(reason) => reason_word(Some(reason)),
+        Decision::Refused(reason) => reason_name(Some(reason)),
     }
 }
 
@@ -131,7 +131,7 @@ impl<'a> Examination<'a> {
         }
 
         let result = examination.examine(account, spent).await;
-        let restored = examination.bring_to(0, spent).await;
+        let restored = examination.set_figures(0, spent).await;
         // A fault may be the reason why later calls have failed.
         if examination.faults.is_empty() {
             result.and(restored)?;
@@ -149,18 +149,18 @@ impl<'a> Examination<'a> {
 
     async fn examine(&mut self, account: &TestAccount, spent: i64) -> Result<()> {
         for &action in Action::ALL {
-            self.bring_to(FROZEN, spent).await?;
+            self.set_figures(FROZEN, spent).await?;
             self.try_call(action).await?;
-            self.bring_to(FROZEN, spent).await?;
+            self.set_figures(FROZEN, spent).await?;
             self.try_refusals(action).await?;
-            self.try_too_much(action, spent).await?;
-            self.bring_to(FROZEN, spent).await?;
+            self.try_excess_amount(action, spent).await?;
+            self.set_figures(FROZEN, spent).await?;
             self.try_races(action).await?;
         }
         self.try_long_version().await?;
         self.try_long_references().await?;
         self.try_applications(account, spent).await?;
-        self.bring_to(self.figures.balance + self.figures.spent - spent, spent).await?;
+        self.set_figures(self.figures.balance + self.figures.spent - spent, spent).await?;
         self.try_frozen_money(account.pay_command.as_deref(), spent).await
     }
 
@@ -208,7 +208,7 @@ impl<'a> Examination<'a> {
     }
 
     /// Makes a call that must be done.
-    async fn must_be_done(&mut self, call: &Call) -> Result<()> {
+    async fn expect_success(&mut self, call: &Call) -> Result<()> {
         let path = call.action.word();
         let wanted = self.figures.after(call.action, call.amount, &call.version);
         let decision = self.send(call).await?;
@@ -228,7 +228,7 @@ impl<'a> Examination<'a> {
 
     /// Makes a call that must be answered with `wanted` and change nothing. Reports `fault` if the book
     /// executes it.
-    async fn must_change_nothing(&mut self, call: &Call, wanted: Decision, fault: Message) -> Result<()> {
+    async fn expect_no_change(&mut self, call: &Call, wanted: Decision, fault: Message) -> Result<()> {
         let path = call.action.word();
         let before = self.figures.clone();
         let decision = self.send(call).await?;
@@ -248,19 +248,19 @@ impl<'a> Examination<'a> {
     }
 
     /// Gives the account these figures, by as few calls as possible.
-    async fn bring_to(&mut self, frozen: i64, spent: i64) -> Result<()> {
+    async fn set_figures(&mut self, frozen: i64, spent: i64) -> Result<()> {
         let unbooked = spent - self.figures.spent;
         if unbooked > self.figures.frozen {
-            self.must_be_done(&self.call(Action::Freeze, unbooked - self.figures.frozen)).await?;
+            self.expect_success(&self.call(Action::Freeze, unbooked - self.figures.frozen)).await?;
         }
         if unbooked != 0 {
             let action = if unbooked > 0 { Action::Spend } else { Action::GiveBack };
-            self.must_be_done(&self.call(action, unbooked.abs())).await?;
+            self.expect_success(&self.call(action, unbooked.abs())).await?;
         }
         let missing = frozen - self.figures.frozen;
         if missing != 0 {
             let action = if missing > 0 { Action::Freeze } else { Action::Unfreeze };
-            self.must_be_done(&self.call(action, missing.abs())).await?;
+            self.expect_success(&self.call(action, missing.abs())).await?;
         }
         Ok(())
     }
@@ -270,11 +270,11 @@ impl<'a> Examination<'a> {
     async fn try_call(&mut self, action: Action) -> Result<()> {
         let twice = || message!("/{} books a repeated reference twice", action.word());
         let call = self.call(action, AMOUNT);
-        self.must_be_done(&call).await?;
-        self.must_change_nothing(&call, Decision::Done, twice()).await?;
-        self.must_be_done(&self.call(Action::Freeze, 0)).await?;
+        self.expect_success(&call).await?;
+        self.expect_no_change(&call, Decision::Done, twice()).await?;
+        self.expect_success(&self.call(Action::Freeze, 0)).await?;
         let late = Call { reference: call.reference, ..self.call(action, AMOUNT) };
-        self.must_change_nothing(&late, Decision::Done, twice()).await
+        self.expect_no_change(&late, Decision::Done, twice()).await
     }
 
     /// Checks that a call with a wrong expected version changes nothing, and does not use up its reference.
@@ -286,7 +286,7 @@ impl<'a> Examination<'a> {
                 let stale = Call { expected_version, ..call.clone() };
                 let fault =
                     message!("/{} books a call whose expected version the account does not have", path);
-                self.must_change_nothing(&stale, Decision::VersionDiffers, fault).await?;
+                self.expect_no_change(&stale, Decision::VersionDiffers, fault).await?;
             }
         }
 
@@ -295,8 +295,8 @@ impl<'a> Examination<'a> {
 
     /// Checks that a call for too much money changes nothing, and succeeds with the same reference once the
     /// money is there.
-    async fn try_too_much(&mut self, action: Action, spent: i64) -> Result<()> {
-        self.bring_to(FROZEN, spent).await?;
+    async fn try_excess_amount(&mut self, action: Action, spent: i64) -> Result<()> {
+        self.set_figures(FROZEN, spent).await?;
         let (amount, sufficient, fault) = match action {
             Action::Freeze => (
                 self.figures.balance - self.figures.frozen + 1,
@@ -309,11 +309,11 @@ impl<'a> Examination<'a> {
             Action::GiveBack => return Ok(()),
         };
         let refused = self.call(action, amount);
-        self.must_change_nothing(&refused, EXCEEDED, fault).await?;
+        self.expect_no_change(&refused, EXCEEDED, fault).await?;
         if self.figures.version != refused.expected_version {
             return Ok(());
         }
-        self.bring_to(sufficient, spent).await?;
+        self.set_figures(sufficient, spent).await?;
         self.repeat_refused(&Call { reference: refused.reference, ..self.call(action, amount) }).await
     }
 
@@ -351,7 +351,7 @@ impl<'a> Examination<'a> {
     async fn try_long_version(&mut self) -> Result<()> {
         let call = self.call(Action::Freeze, 0);
         let version = format!("{:x<MAX_VERSION_LENGTH$}", call.version);
-        self.must_be_done(&Call { version, ..call }).await
+        self.expect_success(&Call { version, ..call }).await
     }
 
     /// Checks that the book distinguishes two references of maximum length that differ only in the last
@@ -359,7 +359,7 @@ impl<'a> Examination<'a> {
     async fn try_long_references(&mut self) -> Result<()> {
         let stem =
             format!("{:0<width$}", self.call(Action::Freeze, 0).reference, width = MAX_REFERENCE_LENGTH - 1);
-        self.must_be_done(&Call { reference: format!("{stem}1"), ..self.call(Action::Freeze, 0) }).await?;
+        self.expect_success(&Call { reference: format!("{stem}1"), ..self.call(Action::Freeze, 0) }).await?;
         let before = self.figures.clone();
         self.send(&Call { reference: format!("{stem}2"), ..self.call(Action::Freeze, 0) }).await?;
         if self.figures == before {
@@ -378,11 +378,11 @@ impl<'a> Examination<'a> {
             return Ok(());
         }
 
-        self.bring_to(0, spent).await?;
+        self.set_figures(0, spent).await?;
         let before = self.figures.clone();
         self.pay(command).await?;
         if self.figures.balance >= before.balance {
-            return Err(examination::pays_nothing());
+            return Err(examination::ineffective_pay_command());
         }
         if self.figures != (Figures { balance: self.figures.balance, ..before }) {
             self.fault(message!("the province's own payment changes frozen, spent or the version"));

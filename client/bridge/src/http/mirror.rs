@@ -3,9 +3,9 @@
 use super::account::{Application, Entry, LedgerAccount, Parting};
 use super::store::{Due, FirstVersion, Lane, Record, Scan, State, Store, Tables, TakeOver};
 use super::version::Position;
-use crate::call::{Action, DEBIT_PREFIX, fen, spent_by_other};
+use crate::call::{Action, DEBIT_PREFIX, fen, spent_by_unjoined};
 use crate::error::{BridgeError, Exit, Result, unreadable};
-use crate::keeping::{AccountKeeping, have_come_back, may_have_credited, millis};
+use crate::keeping::{AccountKeeping, is_externally_held_again, may_have_credited, millis};
 use crate::ledger::{Ledger, LedgerStatus, ledger_error, time_of};
 use client::FeedPage;
 use client::v1::event::Kind;
@@ -38,7 +38,7 @@ async fn needs_take_over(ledger: &Ledger, status: &LedgerStatus, state: &State) 
     if state.changeover_ms == 0 || state.changeover_ms == millis(status.since()) {
         return Ok(!state.is_externally_held);
     }
-    Ok(!have_come_back(ledger, status, state.changeover_ms).await?
+    Ok(!is_externally_held_again(ledger, status, state.changeover_ms).await?
         || may_have_credited(ledger, status, state.unread_index).await?)
 }
 
@@ -65,7 +65,7 @@ pub async fn list(ledger: &Ledger, store: &mut Store, wanted: Option<AccountKeep
     while let Some(rows) = accounts.next().await.map_err(ledger_error)? {
         let mut tables = store.tables()?;
         for row in &rows {
-            take_row(&mut tables, row, LedgerAccount::listed(row, index)?, index, time_ms)?;
+            store_listed_account(&mut tables, row, LedgerAccount::listed(row, index)?, index, time_ms)?;
         }
         drop(tables);
         if committed_at.elapsed() >= COMMIT_INTERVAL {
@@ -84,7 +84,7 @@ pub async fn list(ledger: &Ledger, store: &mut Store, wanted: Option<AccountKeep
         for (person, record) in page.iter().filter(|(_, record)| record.listed_index != index) {
             distrust_freed_ids(&mut tables, record)?;
             let row = BookAccount { person: person.clone(), ..Default::default() };
-            take_row(&mut tables, &row, LedgerAccount::default(), index, time_ms)?;
+            store_listed_account(&mut tables, &row, LedgerAccount::default(), index, time_ms)?;
         }
     }
 
@@ -125,7 +125,7 @@ fn distrust_freed_ids(tables: &mut Tables<'_>, unlisted: &Record) -> Result<()> 
 }
 
 /// Stores one account from the list that was read at `index`.
-fn take_row(
+fn store_listed_account(
     tables: &mut Tables<'_>,
     row: &BookAccount,
     account: LedgerAccount,
@@ -373,7 +373,7 @@ fn part(
     time_ms: u64,
 ) -> Result<()> {
     let other = LedgerAccount {
-        spent: spent_by_other(undone, &tables.state.province)?,
+        spent: spent_by_unjoined(undone, &tables.state.province)?,
         former_ids: undone.other_former_ids.clone(),
         ..LedgerAccount::default()
     };

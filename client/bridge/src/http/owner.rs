@@ -15,7 +15,7 @@ use crate::error::Result;
 
 /// Somebody else who has, or has had, an id of the person.
 #[derive(Clone, Debug)]
-struct Stranger {
+struct OtherHolder {
     ids: Vec<String>,
     parting: Parting,
     /// True if the book must have an account for this other person. If it has none, it may still confuse the
@@ -33,7 +33,7 @@ pub struct Owner {
     lost: Vec<FreedId>,
     /// Every event that freed one of these ids as a wrong identity number, whoever held it.
     freeings: Vec<FreedId>,
-    strangers: Vec<Stranger>,
+    strangers: Vec<OtherHolder>,
 }
 
 fn all_ids(person: &str, account: &LedgerAccount) -> Vec<String> {
@@ -72,7 +72,7 @@ impl Owner {
                         owner.freeings.push(freed.clone());
                     }
                     if loser != person && owner.ids.contains(id) {
-                        owner.strangers.push(Stranger {
+                        owner.strangers.push(OtherHolder {
                             ids: all_ids(&loser, &record.account),
                             parting: freed.parting,
                             must_be_found: is_wrong_number || record.account.has_money(),
@@ -84,7 +84,7 @@ impl Owner {
         for FreedId { id, parting, .. } in &owner.lost {
             if *parting == Parting::UndoneJoin && !owner.ids.contains(id) {
                 let must_be_found = tables.get(id)?.is_some_and(|record| record.account.has_money());
-                owner.strangers.push(Stranger { ids: vec![id.clone()], parting: *parting, must_be_found });
+                owner.strangers.push(OtherHolder { ids: vec![id.clone()], parting: *parting, must_be_found });
             }
         }
         Ok(owner)
@@ -173,7 +173,7 @@ impl Owner {
         // The owner hash in a version distinguishes the holders of a wrong number, but not two persons who
         // were joined.
         let needs_proof =
-            |stranger: &&Stranger| own.version.is_empty() || stranger.parting == Parting::UndoneJoin;
+            |stranger: &&OtherHolder| own.version.is_empty() || stranger.parting == Parting::UndoneJoin;
         for stranger in self.strangers.iter().filter(needs_proof) {
             let mut theirs = Vec::new();
             for id in &stranger.ids {

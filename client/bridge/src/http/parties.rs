@@ -2,7 +2,7 @@
 
 use super::book::{Answer, Call, Figures};
 use super::version::{Position, Version};
-use crate::call::reason_word;
+use crate::call::reason_name;
 use crate::error::Result;
 use crate::request::LedgerRequest;
 use client::v1::DeclineReason;
@@ -53,7 +53,7 @@ impl fmt::Display for Obstacle {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Obstacle::Delayed => "NO_ANSWER",
-            Obstacle::Refused(reason) => reason_word(Some(*reason)),
+            Obstacle::Refused(reason) => reason_name(Some(*reason)),
             Obstacle::NoEffect => "NO_EFFECT",
             Obstacle::ChangedByOthers => "CHANGED_BY_OTHERS",
             Obstacle::ForeignVersion => "FOREIGN_VERSION",
@@ -69,7 +69,7 @@ impl fmt::Display for Obstacle {
 }
 
 pub const NO_ACCOUNT: Obstacle = Obstacle::Refused(DeclineReason::AccountUnknown);
-pub const TOO_LITTLE: Obstacle = Obstacle::Refused(DeclineReason::BalanceExceeded);
+pub const INSUFFICIENT_BALANCE: Obstacle = Obstacle::Refused(DeclineReason::BalanceExceeded);
 
 /// An account as the book has last reported it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -19,7 +19,7 @@ const MAX_BACKOFF_MS: u64 = 5_000;
 /// The longest backoff while a donor waits.
 const MAX_APPLICATION_BACKOFF_MS: u64 = 1_000;
 /// Once an account's first version is this old, its disappearance is not attributed to a restore of the book.
-const ESTABLISHED_MS: u64 = 86_400_000;
+const ESTABLISHED_AGE_MS: u64 = 86_400_000;
 
 /// The state of a record when its job was started.
 #[derive(Clone, Debug)]
@@ -82,7 +82,7 @@ impl Schedule {
                     let may_be_reopened = account.total == 0 && first.seen_ms > 0;
                     !may_be_reopened
                         && owner.has_name(&first.owner)
-                        && first.seen_ms + ESTABLISHED_MS <= now_ms
+                        && first.seen_ms + ESTABLISHED_AGE_MS <= now_ms
                 });
                 let started = Started {
                     lane,

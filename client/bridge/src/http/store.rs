@@ -22,7 +22,7 @@ use std::panic::catch_unwind;
 use std::path::{Path, PathBuf};
 
 /// The format of the values. It enters their checksums. Raise it with every change of a stored type, except for a new last
-/// field of [`Record`] whose default is a zero byte: see [`ADDED_FIELDS`].
+/// field of [`Record`] whose default is a zero byte: see [`ADDED_FIELD_DEFAULTS`].
 const FORMAT: u32 = 2;
 const FILE: &str = "store.redb";
 const CACHE_BYTES: usize = 64 << 20;
@@ -38,7 +38,7 @@ const TARGETS: TableDefinition<(&str, PositionKey), &[u8]> = TableDefinition::ne
 /// The donor of each open application.
 const DONORS: TableDefinition<&str, &str> = TableDefinition::new("donors");
 /// Each id that was freed, with the person who has lost it.
-const LOSERS: TableDefinition<(&str, &str), ()> = TableDefinition::new("losers");
+const FORMER_HOLDERS: TableDefinition<(&str, &str), ()> = TableDefinition::new("losers");
 /// The accounts that have work, by lane and time.
 const SCHEDULE: TableDefinition<(u8, u64, &str), ()> = TableDefinition::new("schedule");
 
@@ -216,14 +216,16 @@ fn encode(key: &str, value: &impl Serialize) -> Vec<u8> {
 }
 
 /// The defaults of the last fields of [`Record`] and [`State`], which earlier versions have not written.
-const ADDED_FIELDS: [u8; 4] = [0; 4];
+const ADDED_FIELD_DEFAULTS: [u8; 4] = [0; 4];
 
 /// Reads a value. If it is damaged, the file is deleted, so that the next start lists the accounts again.
 fn decode<T: DeserializeOwned>(path: Option<&Path>, key: &str, bytes: &[u8]) -> Result<T> {
     if let Some((bytes, sum)) = bytes.split_last_chunk()
         && checksum(key, bytes) == *sum
-        && let Ok((value, _)) =
-            bincode::serde::decode_from_slice(&[bytes, &ADDED_FIELDS].concat(), bincode::config::standard())
+        && let Ok((value, _)) = bincode::serde::decode_from_slice(
+            &[bytes, &ADDED_FIELD_DEFAULTS].concat(),
+            bincode::config::standard(),
+        )
     {
         return Ok(value);
     }
@@ -319,7 +321,7 @@ impl Store {
             accounts: transaction.open_table(ACCOUNTS).map_err(store_error)?,
             targets: transaction.open_table(TARGETS).map_err(store_error)?,
             donors: transaction.open_table(DONORS).map_err(store_error)?,
-            losers: transaction.open_table(LOSERS).map_err(store_error)?,
+            losers: transaction.open_table(FORMER_HOLDERS).map_err(store_error)?,
             schedule: transaction.open_table(SCHEDULE).map_err(store_error)?,
         })
     }

@@ -42,7 +42,7 @@ pub fn read_accounts<'a, R: IntoIterator<Item = (String, Record)>>(
 
 /// True if any account with money has a version that a bridge of this ledger has written. None if the book
 /// has not answered for all of them.
-pub async fn has_been_called(bridge: &Bridge, store: &mut Store) -> Result<Option<bool>> {
+pub async fn has_bridge_versions(bridge: &Bridge, store: &mut Store) -> Result<Option<bool>> {
     let mut is_certain = true;
     let mut scan = Scan::default();
     while let Some(page) = scan.next(store)? {
@@ -70,7 +70,7 @@ pub async fn ensure_taken_over(bridge: &Bridge, store: &mut Store) -> Result<()>
             TakeOver::Done => Some(true),
             _ if store.state.counts.with_money == 0 => Some(true),
             TakeOver::Needed => Some(false),
-            TakeOver::Unknown => has_been_called(bridge, store).await?,
+            TakeOver::Unknown => has_bridge_versions(bridge, store).await?,
         };
         match is_taken_over {
             Some(true) => break,

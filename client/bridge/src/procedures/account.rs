@@ -4,7 +4,7 @@
 //! reference.
 
 use super::words::words;
-use crate::call::{Action, reason_of, reason_word};
+use crate::call::{Action, reason_name, reason_of};
 use client::v1::DeclineReason;
 use program::message;
 
@@ -34,7 +34,7 @@ pub enum Obstacle {
 impl Obstacle {
     pub fn word(self) -> &'static str {
         match self {
-            Obstacle::Refused(reason) => reason_word(Some(reason)),
+            Obstacle::Refused(reason) => reason_name(Some(reason)),
             Obstacle::Trouble(trouble) => trouble.word(),
             Obstacle::FreedId => "FREED_ID",
         }

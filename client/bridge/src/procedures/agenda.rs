@@ -87,7 +87,7 @@ impl Default for Agenda {
 
 impl Agenda {
     /// Begins a new round, because a transaction that has failed may have taken persons out of the queues.
-    pub fn start_again(&mut self) {
+    pub fn restart_round(&mut self) {
         self.round_after = Some(String::new());
         self.has_ended_round = false;
         self.has_made_round = false;

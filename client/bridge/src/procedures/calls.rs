@@ -81,7 +81,7 @@ pub async fn send(database: &mut Connection, calls: &[Value]) -> Result<Vec<Answ
 }
 
 /// Sets a timeout for each further statement of the transaction. MySQL has no such setting.
-async fn limit_statements(database: &mut Connection, limit: Duration) -> Result<()> {
+async fn set_statement_timeout(database: &mut Connection, limit: Duration) -> Result<()> {
     if database.dialect() == Dialect::Postgresql {
         database.script(&format!("SET LOCAL statement_timeout = {}", limit.as_millis())).await?;
     }
@@ -182,9 +182,9 @@ pub async fn make(
 
     // The server must give up before the bridge does, so that it can say which call it was.
     let limit = if persons.len() == 1 { timeout * 3 / 4 } else { SHARED_TIMEOUT.min(timeout / 2) };
-    limit_statements(database, limit).await?;
+    set_statement_timeout(database, limit).await?;
     let mut answers = send(database, &rows).await?.into_iter();
-    limit_statements(database, timeout).await?;
+    set_statement_timeout(database, timeout).await?;
 
     for person in persons {
         let account = plan.accounts.entry(person.clone()).or_default();

@@ -9,7 +9,7 @@ use super::cursor::{Cursor, outside_since};
 use super::database::{Connection, Parameter};
 use super::restore;
 use crate::error::Result;
-use crate::keeping::{have_come_back, may_have_credited};
+use crate::keeping::{is_externally_held_again, may_have_credited};
 use crate::ledger::{Ledger, LedgerStatus};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,7 +29,7 @@ pub async fn follow(
     status: &LedgerStatus,
 ) -> Result<Comeback> {
     let changeover_ms = cursor.outside_since.cast_unsigned();
-    if !with_keep_alive(database, have_come_back(ledger, status, changeover_ms)).await? {
+    if !with_keep_alive(database, is_externally_held_again(ledger, status, changeover_ms)).await? {
         return Ok(Comeback::None);
     }
     let mut moved = cursor.clone();

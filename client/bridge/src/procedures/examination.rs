@@ -19,7 +19,7 @@ use proto::amount::format_signed;
 /// The number of binary digits of the largest amount that can be measured. That is more than a million yuan.
 const AMOUNT_BITS: u32 = 27;
 /// The reference prefixes of an ordinary call, and of an application, to which blocks and the floor apply.
-const USUAL: &str = "gongji:K";
+const ORDINARY_PREFIX: &str = "gongji:K";
 const APPLICATION: &str = "gongji:A:check";
 
 fn fault(what: Message) -> BridgeError {
@@ -115,11 +115,11 @@ impl<'a> Examination<'a> {
         self.database.begin().await?;
         let mut sum = 0;
         for amount in (0..AMOUNT_BITS).rev().map(|bit| 1 << bit) {
-            if self.call(action, amount, USUAL).await? {
+            if self.call(action, amount, ORDINARY_PREFIX).await? {
                 sum += amount;
             }
         }
-        if self.call(action, 1, USUAL).await? {
+        if self.call(action, 1, ORDINARY_PREFIX).await? {
             self.database.roll_back().await?;
             return Err(fault(message!("gongji_{} takes more than the test account has", action.word())));
         }
@@ -165,7 +165,7 @@ impl<'a> Examination<'a> {
                 GiveBack => (free, frozen + amount),
                 Unfreeze => (free + amount, frozen - amount),
             };
-            let is_done = self.call(action, amount, USUAL).await?;
+            let is_done = self.call(action, amount, ORDINARY_PREFIX).await?;
             if is_done != (next_free >= 0 && next_frozen >= 0) {
                 return Err(fault(message!(
                     "gongji_{action} gives the wrong answer for {amount} yuan, after calls that must have left {free} free and {frozen} frozen",
@@ -199,10 +199,15 @@ impl<'a> Examination<'a> {
     /// because the test starts with a refund.
     async fn try_closed_account(&mut self) -> Result<()> {
         self.database.begin().await?;
-        let calls =
-            [(GiveBack, USUAL), (Unfreeze, USUAL), (Freeze, APPLICATION), (Freeze, USUAL), (Spend, USUAL)];
+        let calls = [
+            (GiveBack, ORDINARY_PREFIX),
+            (Unfreeze, ORDINARY_PREFIX),
+            (Freeze, APPLICATION),
+            (Freeze, ORDINARY_PREFIX),
+            (Spend, ORDINARY_PREFIX),
+        ];
         for (action, prefix) in calls {
-            if self.call(action, AMOUNT, prefix).await? != (prefix == USUAL) {
+            if self.call(action, AMOUNT, prefix).await? != (prefix == ORDINARY_PREFIX) {
                 return Err(fault(message!(
                     "a closed account must decline applications, and book all other calls"
                 )));
@@ -221,6 +226,6 @@ impl<'a> Examination<'a> {
             return Err(fault(message!("the province's own payment spends frozen money")));
         }
         examination::pay(command).await?;
-        if self.measure().await? < balance { Ok(()) } else { Err(examination::pays_nothing()) }
+        if self.measure().await? < balance { Ok(()) } else { Err(examination::ineffective_pay_command()) }
     }
 }

@@ -66,7 +66,7 @@ pub async fn follow(
                 monitor.record_error("ledger", &error.for_log().summary())
             }
             Err(error) if error.is_transient() => {
-                follower.narrow_down();
+                follower.shrink_batch();
                 monitor.state.lock().database_up = false;
                 monitor.record_error("database", &error.for_log().summary());
             }
@@ -110,7 +110,7 @@ struct Follower<'a> {
 
 impl Follower<'_> {
     /// Lets the next transaction do less than the one that has failed.
-    fn narrow_down(&mut self) {
+    fn shrink_batch(&mut self) {
         self.batch_size = self.last_batch_size.clamp(1, self.batch_size).div_ceil(2);
         if let [person] = &std::mem::take(&mut self.called)[..] {
             self.suspects.push(person.clone());
@@ -118,7 +118,7 @@ impl Follower<'_> {
     }
 
     /// Waits until the task may call the book.
-    async fn wait_for_keeper(&self, database: &mut Connection) -> Result<(Cursor, LedgerStatus)> {
+    async fn wait_until_may_book(&self, database: &mut Connection) -> Result<(Cursor, LedgerStatus)> {
         let Bridge { ledger, monitor, .. } = self.bridge;
         loop {
             let cursor = Cursor::read(database, &ledger.province).await?;
@@ -140,7 +140,7 @@ impl Follower<'_> {
     async fn connect(&mut self) -> Result<(Connection, LedgerStatus, i64)> {
         let Bridge { ledger, monitor, .. } = self.bridge;
         let mut database = self.bridge.database().await?;
-        let (mut cursor, status) = self.wait_for_keeper(&mut database).await?;
+        let (mut cursor, status) = self.wait_until_may_book(&mut database).await?;
         if self.cluster != status.cluster {
             // The answers of one cluster say nothing about another one.
             self.outbox = Outbox::new(ledger, monitor);
@@ -158,7 +158,7 @@ impl Follower<'_> {
         if cursor.cluster != status.cluster {
             cursor = restore::follow(ledger, &mut database, &status).await?;
         }
-        self.agenda.start_again();
+        self.agenda.restart_round();
         monitor.state.lock().ledger_status = Some(status.clone());
         Ok((database, status, cursor.next_index))
     }

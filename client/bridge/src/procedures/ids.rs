@@ -6,7 +6,7 @@
 
 use super::account::{Account, IdState};
 use super::plan::{Application, Context, Plan, Share};
-use crate::call::spent_by_other;
+use crate::call::spent_by_unjoined;
 use crate::error::Result;
 use client::v1::event::Kind;
 use std::collections::BTreeMap;
@@ -29,7 +29,7 @@ impl Plan {
         match change {
             Kind::IdReplaced(ids) => {
                 if ids.joined && !is_listed {
-                    self.note_shares([&ids.former, &ids.person]);
+                    self.save_shares_before_join([&ids.former, &ids.person]);
                 }
                 self.move_account(&ids.former, &ids.person, take);
             }
@@ -39,7 +39,7 @@ impl Plan {
                     self.free(id, &undone.person, index, take);
                 }
                 if !is_listed {
-                    let spent = spent_by_other(undone, context.province)?;
+                    let spent = spent_by_unjoined(undone, context.province)?;
                     self.part(&undone.person, Returning { id: &undone.other, spent });
                 }
             }
@@ -94,7 +94,7 @@ impl Plan {
     }
 
     /// Remembers what two accounts have before they are joined.
-    pub fn note_shares(&mut self, ids: [&str; 2]) {
+    pub fn save_shares_before_join(&mut self, ids: [&str; 2]) {
         for id in ids {
             let account = self.account(id);
             for call in account.calls.iter_mut().filter(|call| call.joined_id.is_empty()) {
@@ -142,7 +142,7 @@ impl Plan {
             }
             Kind::IdFreed(freed) => self.forget_next_holder(&freed.id),
             Kind::JoinUndone(undone) => {
-                self.note_shares([&undone.person, &undone.other]);
+                self.save_shares_before_join([&undone.person, &undone.other]);
                 self.rename(&undone.other, &undone.person);
                 for id in undone.other_former_ids.iter().chain([&undone.other]) {
                     self.account(id).id_state = IdState::Freed;
@@ -158,7 +158,7 @@ impl Plan {
             application.person == id && !application.stage.has_ended()
         };
         let open: Vec<String> = self.applications.iter().filter(is_open).map(|(id, _)| id.clone()).collect();
-        open.iter().for_each(|application| self.lose_application(application));
+        open.iter().for_each(|application| self.mark_application_lost(application));
         let account = self.account(id);
         let forgotten = account.take_all_but_applications();
         if account.id_state == IdState::Confirmed && forgotten != Account::default() {

@@ -9,7 +9,7 @@ use super::database::{Connection, Parameter};
 use super::ids::Returning;
 use super::plan::{OpenApplication, Phase, Plan};
 use super::store::{Batch, unended_applications};
-use crate::call::{DEBIT_PREFIX, fen, funding_reference, signed_fen};
+use crate::call::{DEBIT_PREFIX, fen, funding_reference, parse_signed_fen};
 use crate::error::{BridgeError, Exit, Result, unreadable};
 use crate::ledger::{Ledger, LedgerStatus, ledger_error};
 use client::v1::{BookAccount, DebitAccount, DebitReason, FreedId};
@@ -96,13 +96,13 @@ pub async fn apply(
         database.script("SAVEPOINT gongji_list").await?;
         let mut listing = Listing { cursor, purpose, index, now: status.now(), unended, missed: Vec::new() };
         if purpose != Purpose::Correction {
-            listing.lose_applications(database).await?;
+            listing.mark_applications_lost(database).await?;
         }
         while let Some(rows) = next_page(database, &mut list).await? {
             listing.apply_page(database, &rows).await?;
         }
         if listing.missed.is_empty() {
-            listing.lose_applications(database).await?;
+            listing.mark_applications_lost(database).await?;
             listing.empty_unlisted(database).await?;
             return Ok(index);
         }
@@ -166,7 +166,7 @@ impl Listing<'_> {
             let listed = ListedAccount {
                 total: fen(&row.total)?,
                 available: fen(&row.available)?,
-                spent: signed_fen(&row.spent)?,
+                spent: parse_signed_fen(&row.spent)?,
                 is_uncovered: row.uncovered,
             };
             if listed != ListedAccount::default()
@@ -187,7 +187,7 @@ impl Listing<'_> {
         let plan = &mut batch.plan;
         for (row, listed, known) in &accounts {
             for id in known.iter().filter(|id| row.applications.iter().all(|open| open.application != **id)) {
-                plan.lose_application(id);
+                plan.mark_application_lost(id);
             }
             for former in row.former_ids.iter().filter(|former| **former != row.person) {
                 plan.rename(former, &row.person);
@@ -264,12 +264,12 @@ impl Listing<'_> {
     }
 
     /// Ends the applications of all donors that were not listed so far.
-    async fn lose_applications(&mut self, database: &mut Connection) -> Result<()> {
+    async fn mark_applications_lost(&mut self, database: &mut Connection) -> Result<()> {
         let unended = std::mem::take(&mut self.unended);
         let ids: Vec<&str> = unended.values().flatten().map(String::as_str).collect();
         for page in ids.chunks(PAGE_APPLICATIONS) {
             let mut batch = Batch::load(database, page, &[]).await?;
-            page.iter().for_each(|id| batch.plan.lose_application(id));
+            page.iter().for_each(|id| batch.plan.mark_application_lost(id));
             batch.save(database).await?;
         }
         Ok(())

@@ -232,7 +232,7 @@ impl Plan {
             if posting.area.starts_with(context.province) {
                 let reference = format!("gongji:P:{}:{line}", event.id);
                 if index <= context.taken_index {
-                    self.post_earlier(event, posting, &reference)?;
+                    self.post_before_take_over(event, posting, &reference)?;
                 } else {
                     self.post(event, posting, &reference, &mut context.phase)?;
                 }
@@ -256,7 +256,7 @@ impl Plan {
 
     /// Ends an application that a list of the ledger no longer has. It may have been funded, so its frozen money counts
     /// as the ledger's until the account is compared with that list.
-    pub fn lose_application(&mut self, id: &str) {
+    pub fn mark_application_lost(&mut self, id: &str) {
         if self.end_application(id, Stage::Lost, None, FrozenMoney::Keep) {
             let Application { person, amount, .. } = self.applications[id].clone();
             self.account(&person).amount += amount;
@@ -287,7 +287,7 @@ impl Plan {
     }
 
     /// Books a posting from between the changeover and the take-over. The take-over has frozen what was left after it.
-    fn post_earlier(&mut self, event: &FeedEvent, posting: &Posting, reference: &str) -> Result<()> {
+    fn post_before_take_over(&mut self, event: &FeedEvent, posting: &Posting, reference: &str) -> Result<()> {
         if !posting.outside {
             return Ok(());
         }

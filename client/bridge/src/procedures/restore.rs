@@ -123,7 +123,7 @@ async fn correct(
     gap: Gap,
 ) -> Result<()> {
     if let Some(lost_from) = gap.lost_from {
-        take_back_events(database, lost_from).await?;
+        undo_lost_events(database, lost_from).await?;
     }
     let index = listing::apply(ledger, database, cursor, status, Purpose::Correction).await?;
     cursor.join(status);
@@ -140,7 +140,7 @@ async fn correct(
 }
 
 /// Moves the events from an index on into the tables of lost events, and undoes their changes of ids, newest first.
-async fn take_back_events(database: &mut Connection, lost_from: i64) -> Result<()> {
+async fn undo_lost_events(database: &mut Connection, lost_from: i64) -> Result<()> {
     let mut end = i64::MAX;
     while end > lost_from {
         let sql = "SELECT log_index FROM gongji_events WHERE log_index >= ? AND log_index < ? \

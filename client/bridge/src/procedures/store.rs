@@ -4,7 +4,7 @@ use super::account::{Account, Call, Coverage, IdState, Obstacle};
 use super::database::Column::{Json, Number, Time, Word};
 use super::database::{Connection, Parameter, Table};
 use super::plan::{Application, Plan, Share, Stage};
-use crate::call::{Action, fen, reason_of, reason_word};
+use crate::call::{Action, fen, reason_name, reason_of};
 use crate::error::{BridgeError, Exit, Result, unreadable};
 use client::v1::FeedEvent;
 use program::message;
@@ -302,7 +302,7 @@ impl Batch {
                 item.amount,
                 item.index,
                 item.stage.word(),
-                reason_word(item.reason)
+                reason_name(item.reason)
             ])
         });
         APPLICATIONS.upsert(database, applications.collect()).await?;

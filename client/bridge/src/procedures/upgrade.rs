@@ -9,7 +9,7 @@ use super::plan::Phase;
 use super::restore::Gap;
 use super::schema;
 use super::store::{self, Batch};
-use crate::call::{fen, signed_fen};
+use crate::call::{fen, parse_signed_fen};
 use crate::error::Result;
 use crate::ledger::{Ledger, LedgerStatus, ledger_error};
 use crate::settings::{Dialect, Settings};
@@ -20,7 +20,7 @@ use std::collections::BTreeMap;
 const SPENT: &str = "CASE WHEN kind IN ('SPENT', 'PAID_OUT', 'SENT') THEN amount \
      WHEN kind IN ('GIVEN_BACK', 'RECEIVED', 'CREDITED') THEN -amount ELSE 0 END";
 /// The effect of such a row on the money that the book has handed to the ledger.
-const HANDED: &str = "CASE kind WHEN 'FUNDED' THEN amount WHEN 'DEBITED' THEN -amount ELSE 0 END";
+const HANDED_OVER_SQL: &str = "CASE kind WHEN 'FUNDED' THEN amount WHEN 'DEBITED' THEN -amount ELSE 0 END";
 /// The number of accounts that are changed at once.
 const PAGE_ACCOUNTS: usize = 1_000;
 
@@ -55,7 +55,7 @@ pub async fn fill_new_columns(settings: &Settings, database: &mut Connection) ->
             cursor.ledger.clone_from(&status.ledger);
             if status.is_externally_held() && !is_handed_back {
                 cursor.outside_since = outside_since(&status);
-                take_from_ledger(&ledger, database, &cursor, &status).await?;
+                load_spent_from_ledger(&ledger, database, &cursor, &status).await?;
             }
         }
     }
@@ -86,7 +86,7 @@ async fn renumber_calls(database: &mut Connection, cursor: &mut Cursor) -> Resul
 async fn derive_from_postings(database: &mut Connection, cursor: &Cursor) -> Result<()> {
     database.script("UPDATE gongji_accounts SET spent = -amount, opening = amount").await?;
     let sums = format!(
-        "(SELECT person, SUM({HANDED}) AS handed, SUM({SPENT}) AS booked FROM gongji_postings \
+        "(SELECT person, SUM({HANDED_OVER_SQL}) AS handed, SUM({SPENT}) AS booked FROM gongji_postings \
          WHERE outside = 1 AND log_index < ? GROUP BY person) AS sums"
     );
     let changes = "SET spent = handed - amount, opening = booked - handed + amount";
@@ -100,7 +100,7 @@ async fn derive_from_postings(database: &mut Connection, cursor: &Cursor) -> Res
 
 /// Replaces `spent` by the ledger's own figure at the cursor: that of its list, less what has happened since. This needs
 /// no old postings, but the feed since the cursor.
-async fn take_from_ledger(
+async fn load_spent_from_ledger(
     ledger: &Ledger,
     database: &mut Connection,
     cursor: &Cursor,
@@ -124,7 +124,7 @@ async fn take_from_ledger(
             let former_opening: i64 = openings.sum();
             let account = batch.plan.account(&row.person);
             account.opening += former_opening;
-            account.shift_spent(signed_fen(&row.spent)?);
+            account.shift_spent(parse_signed_fen(&row.spent)?);
         }
         batch.save(database).await?;
     }

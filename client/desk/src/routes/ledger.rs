@@ -20,7 +20,7 @@ const RECORDS: &str = "activity applications areas bills cases cluster decisions
 /// The bulk lists below those paths. No page needs them, so they are blocked.
 const BULK: [&str; 3] = ["accounts", "aid", "book-accounts"];
 /// The list of a whole office that only its supervisors read.
-const SUPERVISED: &str = "lowered-bills";
+const SUPERVISORS_ONLY_PATH: &str = "lowered-bills";
 
 /// Forwards a query to the nodes. It drops the browser's headers, so nobody can act under another name.
 pub async fn pass_on(
@@ -34,14 +34,14 @@ pub async fn pass_on(
     if !is_record || parts.iter().any(|part| BULK.contains(part)) {
         return Err(Error::not_found());
     }
-    if parts.contains(&SUPERVISED) {
+    if parts.contains(&SUPERVISORS_ONLY_PATH) {
         clerk.require_any(SUPERVISORS)?;
     }
-    identity_number::refuse_in(&path)?;
+    identity_number::refuse_in_text(&path)?;
     // Skip the page token: a node has made it, and its digits may look like an identity number.
     let parameters = address.query().unwrap_or_default().split('&');
     for parameter in parameters.filter(|parameter| !parameter.starts_with("page_token=")) {
-        identity_number::refuse_in(&decode(parameter))?;
+        identity_number::refuse_in_text(&decode(parameter))?;
     }
 
     let client = desk.client.on_behalf_of(&clerk.ledger_name()).within(DEADLINE);

@@ -42,12 +42,12 @@ pub async fn payees(
     let owner = Owner::from_code(&clerk.office.to_string()).ok_or_else(Error::not_found)?;
     let client = desk.client.on_behalf_of(&clerk.ledger_name());
     let payees = desk.payees.read(&client, month, owner, &desk.downloads).await?;
-    let [due, to_collect] = [payees.dues().to_pay, payees.dues().to_collect].map(wire::format_fen);
+    let [due, to_collect] = [payees.dues().to_pay, payees.dues().to_collect].map(wire::format_signed_yuan);
     let warning = |warning: Warning| {
         json!({
             "institution": warning.institution.as_str(),
-            "due": wire::format_fen(warning.due),
-            "recovered_since": wire::format_fen(warning.recovered_since),
+            "due": wire::format_signed_yuan(warning.due),
+            "recovered_since": wire::format_signed_yuan(warning.recovered_since),
             "suspension": warning.suspension,
         })
     };

@@ -122,5 +122,5 @@ pub async fn case(
         }
     };
     read_aid(&desk.client.on_behalf_of(&viewer.ledger_name()), month, collect).await?;
-    Ok(json_response(&json!({"parts": parts, "count": count, "amount": wire::format_fen(total)})))
+    Ok(json_response(&json!({"parts": parts, "count": count, "amount": wire::format_signed_yuan(total)})))
 }

@@ -9,7 +9,7 @@
 use super::Workflow;
 use crate::error::{Error, Result};
 use crate::item::{Item, ItemId, State};
-use crate::loss::{self, Funding, Loss, Prospect};
+use crate::loss::{self, Funding, Loss, ResendOutcome};
 use crate::results;
 use crate::staff::staff_name;
 use crate::store::Search;
@@ -84,10 +84,10 @@ impl Repetition {
         let [settled, loss] = [settled, open].map(Loss::of);
         let mut items = BTreeSet::new();
         if !settled.is_empty() {
-            items.extend(list_undone(workflow, &settled, restored_at).await?);
+            items.extend(withdraw_undone(workflow, &settled, restored_at).await?);
         }
         if !loss.is_empty() {
-            items.extend(find_touched(workflow, &loss).await?);
+            items.extend(find_affected_items(workflow, &loss).await?);
         }
         tracing::info!(
             name = self.name,
@@ -171,10 +171,10 @@ impl Repetition {
                 let mut next = item.clone();
                 loss.rename(&client, &mut next, &successors).await?;
                 let prospect = loss::prospect(&client, &next).await?;
-                if prospect != Prospect::Same && has_bills.is_none() {
+                if prospect != ResendOutcome::Same && has_bills.is_none() {
                     has_bills = Some(self.client.provinces_without_bills().await?.is_empty());
                 }
-                if prospect == Prospect::Same || has_bills == Some(true) || has_waited_enough(&item) {
+                if prospect == ResendOutcome::Same || has_bills == Some(true) || has_waited_enough(&item) {
                     item = workflow.send_again(&item, release(next, prospect)).await?;
                     item = follow(workflow, loss, item).await?;
                 }
@@ -196,8 +196,8 @@ fn has_waited_enough(item: &Item) -> bool {
 
 /// Releases an item again. If the patient would owe a different amount of cash, the step is skipped and left
 /// to the clerk.
-fn release(mut item: Item, prospect: Prospect) -> Item {
-    if prospect == Prospect::OtherCash {
+fn release(mut item: Item, prospect: ResendOutcome) -> Item {
+    if prospect == ResendOutcome::OtherCash {
         item.steps[0].result = Some(results::skipped(item.steps[0].call().0));
     }
     item.release();
@@ -205,7 +205,7 @@ fn release(mut item: Item, prospect: Prospect) -> Item {
 }
 
 /// Marks the items that a loss has undone. Returns them, with those that may still turn out to be lost.
-async fn find_touched(workflow: &Workflow, loss: &Loss) -> Result<Vec<ItemId>> {
+async fn find_affected_items(workflow: &Workflow, loss: &Loss) -> Result<Vec<ItemId>> {
     let search = Search { from: loss.after.checked_sub(LOOK_BACK), ..Search::default() };
     let owned = loss.clone();
     let is_touched = move |item: &Item| {
@@ -223,7 +223,7 @@ async fn find_touched(workflow: &Workflow, loss: &Loss) -> Result<Vec<ItemId>> {
 /// Marks the items that a loss has undone as withdrawn, without resending them. This is for a desk that the
 /// checklist already shows as done: somebody has confirmed that by hand, or its store is an older copy.
 /// Either way, the work may have been redone. Returns the items that are still lost or being sent.
-async fn list_undone(
+async fn withdraw_undone(
     workflow: &Workflow,
     loss: &Loss,
     restored_at: Option<Timestamp>,

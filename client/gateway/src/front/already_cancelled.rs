@@ -11,7 +11,7 @@ const SUBJECTS: [&str; 3] = ["结算", "交易", "单据"];
 /// The words that may stand between the settlement's name and the phrase, beside ids and punctuation.
 const FILLERS: [&str; 8] = ["信息", "记录", "数据", "状态", "单", "号", "为", "的"];
 /// The words that negate the phrase, make it one of several causes, or make it refer to another transaction.
-const DOUBTS: [&str; 22] = [
+const AMBIGUOUS_WORDS: [&str; 22] = [
     "未",
     "没",
     "非",
@@ -60,7 +60,8 @@ pub fn verdict(message: &str, own_phrases: &[String]) -> Verdict {
     let is_of_settlement = subject.is_empty() || SUBJECTS.iter().any(|name| subject.ends_with(name));
     let ends_clause =
         after.chars().next().is_none_or(|next| !is_chinese(next) || "了过不无请".contains(next));
-    let is_plain = is_of_settlement && ends_clause && !DOUBTS.iter().any(|word| message.contains(word));
+    let is_plain =
+        is_of_settlement && ends_clause && !AMBIGUOUS_WORDS.iter().any(|word| message.contains(word));
     if is_plain { Verdict::Cancelled } else { Verdict::Unclear }
 }
 

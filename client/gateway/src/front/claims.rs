@@ -4,7 +4,7 @@
 //! a claim is therefore paid twice. No patient waits for a claim, so the gateway refuses one whose aid it
 //! does not know.
 
-use super::reconciliation::{Correction, subtract_from_sums, warn_of_gaps};
+use super::reconciliation::{Correction, subtract_from_sums, warn_of_inexact_sums};
 use super::sums::{AidSum, sum_aid};
 use super::{Exchange, Front};
 use crate::answer::Answer;
@@ -25,7 +25,7 @@ const CLAIM_AT_PLATFORM: &str = "请在医保平台上按平台的结算记录�
 
 impl Front {
     pub(super) async fn claim(&self, exchange: &Exchange<'_>) -> Result<Answer, GatewayError> {
-        let sum = certain_aid(&exchange.ledger, &exchange.data).await?;
+        let sum = aid_in_claim(&exchange.ledger, &exchange.data).await?;
         let without_aid = |data: &mut Fields| subtract_from_sums(exchange, data, sum.aid);
         let mut answer = match self.send_without_aid(exchange, sum.aid, "data", without_aid).await? {
             Correction::Sent(answer) => *answer,
@@ -34,7 +34,7 @@ impl Front {
                 return Err(refusal(&format!("无法扣除其中 {aid} 元共济支付：{why}。{CLAIM_AT_PLATFORM}")));
             }
         };
-        warn_of_gaps(exchange, &mut answer, &sum);
+        warn_of_inexact_sums(exchange, &mut answer, &sum);
         Ok(answer)
     }
 
@@ -43,7 +43,7 @@ impl Front {
     pub async fn check_unlisted_claim(&self, request: &Request) -> Result<(), GatewayError> {
         let _permit = self.unlisted_claims.try_acquire().map_err(|_| refusal("网关繁忙，请稍后重试"))?;
         let ledger = LedgerClient::new(&self.client, &request.institution);
-        match certain_aid(&ledger, &request.input(&["data"]).unwrap_or_default()).await?.aid {
+        match aid_in_claim(&ledger, &request.input(&["data"]).unwrap_or_default()).await?.aid {
             0 => Ok(()),
             _ => Err(refusal("其中含共济支付，而网关未配置本机构。请联系经办机构")),
         }
@@ -51,7 +51,7 @@ impl Front {
 }
 
 /// The aid in a claim, or the refusal of that claim.
-async fn certain_aid(ledger: &LedgerClient, data: &Fields) -> Result<AidSum, GatewayError> {
+async fn aid_in_claim(ledger: &LedgerClient, data: &Fields) -> Result<AidSum, GatewayError> {
     if let Some(bill) = ledger.lost_bills().await.map_err(unanswered)?.first() {
         return Err(refusal(&format!(
             "结算 {bill} 的共济支付在账本恢复时丢失，尚未补记或改记为现金。请联系经办机构，处理后重新申报"

@@ -61,7 +61,7 @@ impl DonorChecks {
         // The own node is nearest, so it wins the race when it is up. When it is down, the other node answers
         // without delay.
         let usual = BTreeSet::from([OWN_NODE, self.last_node.load(Ordering::Relaxed)]);
-        let mut check = self.ask_at_once(usual, patient, FAIL_FAST_TIMEOUT).await;
+        let mut check = self.ask_concurrently(usual, patient, FAIL_FAST_TIMEOUT).await;
         if check.is_none_or(|check| check.is_stale) {
             check = self.search(patient).await.or(check);
         }
@@ -78,13 +78,13 @@ impl DonorChecks {
             Some(at) => *at = Instant::now(),
             None => {}
         }
-        let found = self.ask_at_once(OWN_NODE + 1..self.nodes.len(), patient, SEARCH_TIMEOUT).await;
+        let found = self.ask_concurrently(OWN_NODE + 1..self.nodes.len(), patient, SEARCH_TIMEOUT).await;
         *self.searched_at.lock() = found.is_none().then(Instant::now);
         found
     }
 
     /// Returns the first current answer of some nodes, or else the own node's stale one.
-    async fn ask_at_once(
+    async fn ask_concurrently(
         &self,
         nodes: impl IntoIterator<Item = usize>,
         patient: &Patient,

@@ -16,7 +16,7 @@ use crate::error::GatewayError;
 use crate::fields::Fields;
 use crate::incidents::{Incident, report};
 use crate::ledger::LedgerClient;
-use crate::payment::{Parts, is_returned};
+use crate::payment::{Parts, is_returned_by_institution};
 use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt, stream};
 use std::collections::HashMap;
@@ -152,7 +152,7 @@ async fn row_payment(ledger: &LedgerClient, row: &Candidate) -> Result<Option<Ro
     let is_untracked = payment.cancellations.iter().all(|cancellation| cancellation.number.is_empty());
     Ok(Some(RowPayment {
         aid: Parts::from(&payment).aid,
-        has_untracked_refund: is_returned(&payment) && is_untracked,
+        has_untracked_refund: is_returned_by_institution(&payment) && is_untracked,
     }))
 }
 

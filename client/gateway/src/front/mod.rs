@@ -50,7 +50,7 @@ use double_spending::DoubleSpendingCheck;
 use key_check::{KEY_CHECK_INTERVAL, KEY_CHECK_TIMEOUT, KeyCheck};
 use parking_lot::RwLock;
 use read_timeout::{LEDGER_TIMEOUT, ReadTimeout};
-use rule_check::RuleCheck;
+use rule_check::RuleLevelCheck;
 use std::time::{Duration, Instant};
 use tokio::sync::Semaphore;
 use unaided::UnaidedCache;
@@ -70,7 +70,8 @@ const CLAIM: &str = "3203";
 /// The reconciliation of totals, and that of rows. Both have sums.
 const SUMS_TRANSACTIONS: [&str; 2] = ["3201", "3202"];
 
-const CLAIM_WAITS: &str = "a claim is refused, because its aid is not known or cannot be subtracted";
+const CLAIM_REFUSED_MESSAGE: &str =
+    "a claim is refused, because its aid is not known or cannot be subtracted";
 
 /// The proxy that adds aid to a platform's answers.
 #[derive(Debug)]
@@ -86,7 +87,7 @@ pub struct Front {
     read_timeout: ReadTimeout,
     double_spending: DoubleSpendingCheck,
     key_check: KeyCheck,
-    rule_check: RuleCheck,
+    rule_check: RuleLevelCheck,
     unlisted_claims: Semaphore,
 }
 
@@ -166,7 +167,7 @@ impl Front {
             read_timeout: ReadTimeout::default(),
             double_spending: DoubleSpendingCheck::default(),
             key_check: KeyCheck::default(),
-            rule_check: RuleCheck::default(),
+            rule_check: RuleLevelCheck::default(),
             unlisted_claims: Semaphore::new(claims::MAX_UNLISTED_CLAIMS),
         })
     }
@@ -193,7 +194,7 @@ impl Front {
     }
 
     /// True while the ledger keeps the accounts of an institution's province, because the platform can spend the same money.
-    pub fn may_spend_twice(&self) -> bool {
+    pub fn can_double_spend(&self) -> bool {
         self.double_spending.is_possible()
     }
 
@@ -223,7 +224,7 @@ impl Front {
     ) -> Result<Answer, GatewayError> {
         let answer = self.dispatch(request, member, head, body).await;
         if let Ok(answer) = &answer {
-            report_if_unread(request, answer);
+            report_if_unreadable(request, answer);
         }
         if let Err(error) = &answer {
             let report = |incident, message| report(incident, request, message, Some(error));
@@ -241,7 +242,7 @@ impl Front {
             } else if *error == refuse_if_not_sent(GatewayError::NotSent) {
                 report(Incident::Refused, "the platform cannot be reached");
             } else if request.infno == CLAIM {
-                report(Incident::ClaimWaits, CLAIM_WAITS);
+                report(Incident::ClaimWaits, CLAIM_REFUSED_MESSAGE);
             } else {
                 report(Incident::Refused, "a message is refused");
             }
@@ -259,7 +260,9 @@ impl Front {
     ) -> Result<Answer, GatewayError> {
         if request.infno == CLAIM {
             let checked = self.check_unlisted_claim(request).await;
-            checked.inspect_err(|error| report(Incident::ClaimWaits, request, CLAIM_WAITS, Some(error)))?;
+            checked.inspect_err(|error| {
+                report(Incident::ClaimWaits, request, CLAIM_REFUSED_MESSAGE, Some(error))
+            })?;
         }
         self.upstream.forward(head, body.encoded, Charset::Utf8).await
     }
@@ -289,7 +292,7 @@ impl Front {
             if request.has_quoted_input
                 && matches!(money, Some(MoneyTransaction::DryRun | MoneyTransaction::Settle))
             {
-                pay::warn_unaided(&mut answer, &GatewayError::refused("input 应为对象，不能是字符串"));
+                pay::warn_no_aid(&mut answer, &GatewayError::refused("input 应为对象，不能是字符串"));
             }
             return Ok(answer);
         }
@@ -365,7 +368,7 @@ impl Front {
 }
 
 /// Reports an incident if an answer that may concern aid is neither a success nor a refusal.
-fn report_if_unread(request: &Request, answer: &Answer) {
+fn report_if_unreadable(request: &Request, answer: &Answer) {
     if answer.is_done() || answer.is_refused() {
         return;
     }

@@ -12,7 +12,7 @@ use crate::ids::{self, MessageHash};
 use crate::incidents::{Incident, report};
 use crate::ledger::{LedgerClient, Share};
 use crate::message::{MoneyTransaction, Quirks, Request};
-use crate::payment::{Parts, is_returned};
+use crate::payment::{Parts, is_returned_by_institution};
 use crate::person::Patient;
 use crate::{book, clock};
 use client::v1::Payment;
@@ -57,7 +57,7 @@ impl Front {
                     "an amount of the platform cannot be read, so a share stays cash",
                     None,
                 );
-                warn_unaided(answer, &error);
+                warn_no_aid(answer, &error);
                 return Ok(());
             }
         };
@@ -100,7 +100,7 @@ impl Front {
             }
             Some(patient) => {
                 let with_key = ledger.clone().with_person_key(&self.person_key());
-                match aid_of_patient(&with_key, request, id, patient, &mut share).await {
+                match pay_for_patient(&with_key, request, id, patient, &mut share).await {
                     Err(error) if error.is(Reason::WrongPersonKey) => {
                         aid_paid_before(ledger, &share, error).await
                     }
@@ -135,13 +135,13 @@ impl Front {
                         "the ledger has another key than the gateway, so a share stays cash"
                     }
                     (_, None) => "no answer has named the patient's certificate, so a share stays cash",
-                    _ if error == spoilt_number() => {
+                    _ if error == invalid_id_number() => {
                         "the patient's identity number is not valid, so a share stays cash"
                     }
                     _ => "the aid is refused, so a share stays cash",
                 };
                 report_incident(Incident::AidLost, message, Some(&error));
-                warn_unaided(answer, &error);
+                warn_no_aid(answer, &error);
                 if error == GatewayError::NotSent && !is_dry_run {
                     reverse_in_background(ledger.clone().with_read_timeout(LEDGER_TIMEOUT), id, request);
                 }
@@ -172,7 +172,7 @@ impl Front {
 }
 
 /// Explains in `warn_msg` why a share stays cash.
-pub(super) fn warn_unaided(answer: &mut Answer, error: &GatewayError) {
+pub(super) fn warn_no_aid(answer: &mut Answer, error: &GatewayError) {
     let explanation = match error {
         // The platform has settled, so the hospital must not send it again.
         error if error.is(Reason::ReversedBeforeArrival) => "办理时共济账本无法连接，已按现金结算",
@@ -208,14 +208,14 @@ fn optional_amount(info: &Fields, name: &str) -> Option<Yuan> {
 }
 
 /// Pays a share, or does a dry run, under the first of the patient's ids that the ledger knows.
-async fn aid_of_patient(
+async fn pay_for_patient(
     ledger: &LedgerClient,
     request: &Request,
     id: RequestId,
     patient: &Patient,
     share: &mut Share,
 ) -> Result<Parts, GatewayError> {
-    let mut paid = Err(spoilt_number());
+    let mut paid = Err(invalid_id_number());
     for person in &patient.ids {
         share.person = person.to_string();
         paid = match MoneyTransaction::of(&request.infno) {
@@ -226,11 +226,11 @@ async fn aid_of_patient(
             return paid;
         }
     }
-    if patient.is_odd { Err(spoilt_number()) } else { paid }
+    if patient.is_odd { Err(invalid_id_number()) } else { paid }
 }
 
 /// The error for a patient whose identity number the platform has masked or corrupted.
-fn spoilt_number() -> GatewayError {
+fn invalid_id_number() -> GatewayError {
     GatewayError::refused("医保平台返回的证件号码不完整或有误，无法确定参保人")
 }
 
@@ -279,7 +279,7 @@ async fn aid_paid_before(
 ) -> Result<Parts, GatewayError> {
     let Some(bill) = &share.bill else { return Err(unknown) };
     let paid = ledger.find(bill).await.map_err(|_| GatewayError::NotSent)?;
-    let paid = paid.iter().find(|payment| payment.bill == *bill && !is_returned(payment));
+    let paid = paid.iter().find(|payment| payment.bill == *bill && !is_returned_by_institution(payment));
     paid.map(Parts::from).ok_or(unknown)
 }
 

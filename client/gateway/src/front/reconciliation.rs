@@ -2,7 +2,7 @@
 //! The aid is therefore subtracted from the amounts that the hospital sends, and added to those that it receives.
 
 use super::pay::{AnswerSubject, show_aid};
-use super::sums::{AidSum, classes_of_sums, sum_aid};
+use super::sums::{AidSum, requested_classes, sum_aid};
 use super::{Exchange, Front};
 use crate::answer::Answer;
 use crate::book;
@@ -11,7 +11,7 @@ use crate::fields::Fields;
 use crate::ids;
 use crate::incidents::{Incident, report};
 use crate::ledger::LedgerClient;
-use crate::payment::{Parts, has_confirmed_cancellation, is_outstanding, is_returned};
+use crate::payment::{Parts, has_confirmed_cancellation, is_outstanding, is_returned_by_institution};
 use client::v1::Payment;
 
 /// The hint for a refused message that was rewritten despite its `cainfo` signature. No error code identifies
@@ -39,10 +39,10 @@ impl Front {
         let without_aid = |data: &mut Fields| subtract_from_sums(exchange, data, known.aid);
         let mut answer =
             self.forward_without_aid(exchange, sum.map(|sum| sum.aid), "data", without_aid).await?;
-        warn_of_gaps(exchange, &mut answer, &known);
+        warn_of_inexact_sums(exchange, &mut answer, &known);
         if let Some(lost) = &known.lost {
             let days = days.into_iter().flatten().filter(|day| lost.overlaps(std::slice::from_ref(day)));
-            report_result(exchange, &mut answer, days.collect()).await;
+            report_sums_outcome(exchange, &mut answer, days.collect()).await;
         }
         Ok(answer)
     }
@@ -55,7 +55,7 @@ impl Front {
         let Some(setl_id) = list.text("setl_id").filter(|_| has_amounts) else {
             return self.forward(exchange).await;
         };
-        let payment = certain_payment(&exchange.ledger, &setl_id).await;
+        let payment = payment_with_access_check(&exchange.ledger, &setl_id).await;
         let aid = payment.map(|payment| payment.map_or(0, |payment| Parts::from(&payment).aid));
         let amount = aid.clone().unwrap_or_default();
         let without_aid = |list: &mut Fields| {
@@ -130,9 +130,12 @@ impl Front {
         // A cancelled settlement still shows the aid that it was paid with, although that has been refunded
         // since.
         let is_cancelled = info.text("refd_setl_flag").is_some_and(|flag| book::is_set(&flag));
-        match certain_payment(&exchange.ledger, &setl_id).await {
+        match payment_with_access_check(&exchange.ledger, &setl_id).await {
             Ok(Some(payment)) => {
-                if !is_returned(&payment) || is_cancelled || has_confirmed_cancellation(&payment) {
+                if !is_returned_by_institution(&payment)
+                    || is_cancelled
+                    || has_confirmed_cancellation(&payment)
+                {
                     let subject = if payment.bill == ids::bill(&setl_id) {
                         AnswerSubject::Settlement
                     } else {
@@ -163,9 +166,9 @@ impl Front {
 
 /// Tells the ledger whether the platform agrees with the totals of days lost in a restore, so that the
 /// hospital catches up.
-async fn report_result(exchange: &Exchange<'_>, answer: &mut Answer, days: Vec<String>) {
+async fn report_sums_outcome(exchange: &Exchange<'_>, answer: &mut Answer, days: Vec<String>) {
     let Some(result) = answer.output("stmtinfo").and_then(|info| info.text("stmt_rslt")) else { return };
-    let classes = classes_of_sums(&exchange.data);
+    let classes = requested_classes(&exchange.data);
     // 对账平 is "0" at some platforms, and "000000" at others.
     let agree = result.parse() == Ok(0);
     if exchange.ledger.report_sums(days, &classes, agree).await.is_err() {
@@ -186,7 +189,7 @@ pub(super) fn subtract_from_sums(
 }
 
 /// Names the reasons why sums may differ from the platform's.
-pub(super) fn warn_of_gaps(exchange: &Exchange<'_>, answer: &mut Answer, sum: &AidSum) {
+pub(super) fn warn_of_inexact_sums(exchange: &Exchange<'_>, answer: &mut Answer, sum: &AidSum) {
     let AidSum { assumed, unanswered, lost, .. } = sum;
     if *assumed > 0 {
         let text =
@@ -218,7 +221,10 @@ pub(super) fn warn_uncertain(
 }
 
 /// Like [`payment_by_setl_id`], but fails if the gateway may not read the institution's payments.
-async fn certain_payment(ledger: &LedgerClient, setl_id: &str) -> Result<Option<Payment>, GatewayError> {
+async fn payment_with_access_check(
+    ledger: &LedgerClient,
+    setl_id: &str,
+) -> Result<Option<Payment>, GatewayError> {
     let payment = payment_by_setl_id(ledger, setl_id).await?;
     if payment.is_none() {
         ledger.check_access().await?;

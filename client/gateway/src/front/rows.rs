@@ -11,9 +11,9 @@ use crate::message::Charset;
 use std::hash::{BuildHasher, RandomState};
 
 /// How much of a file is searched for a valid row, to recognise a reconciliation file.
-const PROBED_BYTES: usize = 256 << 10;
+const MAX_PROBE_BYTES: usize = 256 << 10;
 /// The most columns allowed after the account column. Provinces add a few, while catalogues have many more.
-const MAX_LATER_COLUMNS: usize = 8;
+const MAX_TRAILING_COLUMNS: usize = 8;
 /// The longest flag.
 const MAX_FLAG_LENGTH: usize = 3;
 /// The memory for unpacking and packing one file, and for its lookups.
@@ -100,11 +100,11 @@ impl Columns {
         let is_flag =
             |text: &str| text.len() <= MAX_FLAG_LENGTH && text.bytes().all(|byte| byte.is_ascii_digit());
         let mut probed = 0;
-        while probed < PROBED_BYTES
+        while probed < MAX_PROBE_BYTES
             && let Ok(Some(line)) = lines.next_line()
         {
             let row = Row::of(line.bytes);
-            if row.0.len() <= self.account + 1 + MAX_LATER_COLUMNS
+            if row.0.len() <= self.account + 1 + MAX_TRAILING_COLUMNS
                 && self.amounts(&row).is_some()
                 && (row.0.len() <= self.is_refund || row.text(self.is_refund).is_some_and(is_flag))
             {

@@ -16,9 +16,9 @@ pub async fn has_old_rules(client: &Client) -> Result<bool, client::Error> {
 
 /// The last answer of [`has_old_rules`].
 #[derive(Debug, Default)]
-pub struct RuleCheck(AtomicBool);
+pub struct RuleLevelCheck(AtomicBool);
 
-impl RuleCheck {
+impl RuleLevelCheck {
     pub fn is_too_old(&self) -> bool {
         self.0.load(Ordering::Relaxed)
     }

@@ -7,7 +7,7 @@ use crate::error::GatewayError;
 use crate::fields::Fields;
 use crate::ledger::LedgerClient;
 use crate::lost_days::LostDays;
-use crate::payment::{Parts, fen, is_recovered, is_returned};
+use crate::payment::{Parts, fen, is_recovered, is_returned_by_institution};
 use client::v1::{Payment, ReconcileRow};
 use futures::TryStreamExt;
 use std::ops::RangeInclusive;
@@ -28,7 +28,7 @@ pub(super) fn booked_as(info: &Fields) -> String {
 }
 
 /// The classes that a request for sums names, in the same form.
-pub(super) fn classes_of_sums(data: &Fields) -> String {
+pub(super) fn requested_classes(data: &Fields) -> String {
     let class = |(own_name, name)| data.text(name).or_else(|| data.text(own_name));
     // An invalid class must not become empty, because empty means "all classes".
     let code = |code: String| if is_class(&code) { code } else { "other".into() };
@@ -172,7 +172,7 @@ impl AidSum {
         } else if payment.cancellations.iter().any(|cancellation| cancellation.unanswered > 0) {
             let is_near = rows.iter().filter_map(ledger_day).any(|day| period.around.contains(&day));
             self.unanswered += u32::from(classes.is_included && is_near);
-        } else if is_recovered(payment) && is_returned(payment) {
+        } else if is_recovered(payment) && is_returned_by_institution(payment) {
             // The till has cancelled all the aid, though part of it was already recovered.
             entries.push(Entry {
                 platform_day: None,

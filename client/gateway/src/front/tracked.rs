@@ -7,14 +7,14 @@ use crate::ids;
 use crate::incidents::{Incident, report};
 use crate::ledger::LedgerClient;
 use crate::message::Request;
-use crate::payment::{has_confirmed_cancellation, is_returned};
+use crate::payment::{has_confirmed_cancellation, is_returned_by_institution};
 use client::v1::{Cancellation, CancellationStep as Step, Payment, TrackCancellation};
 use client::{Reason, RequestId};
 use std::time::SystemTime;
 
 /// The name suffix of an inferred cancellation, which the gateway knows of only because the platform refused
 /// a second one.
-const INFERRED: &str = "/earlier";
+const INFERRED_SUFFIX: &str = "/earlier";
 
 /// A cancellation of a payment in the ledger.
 #[derive(Clone)]
@@ -68,17 +68,17 @@ impl TrackedCancellation {
         self
     }
 
-    async fn record_as(&self, request: RequestId, step: Step) -> Result<(), GatewayError> {
+    async fn record_with_id(&self, request: RequestId, step: Step) -> Result<(), GatewayError> {
         let step = TrackCancellation { step: step.into(), ..self.step.clone() };
         self.ledger.track(request, step).await
     }
 
     pub async fn record(&self, step: Step) -> Result<(), GatewayError> {
-        match (self.record_as(RequestId::fresh(), step).await, self.sent_at) {
+        match (self.record_with_id(RequestId::fresh(), step).await, self.sent_at) {
             // The gateway's clock is ahead. The first step was accepted with the message's timestamp, so the
             // later steps use that too.
             (Err(error), Some(at)) if error.is(Reason::RequestTooEarly) => {
-                self.record_as(RequestId::at(at), step).await
+                self.record_with_id(RequestId::at(at), step).await
             }
             (result, _) => result,
         }
@@ -92,7 +92,7 @@ impl TrackedCancellation {
             // second copy with the same id is refused, and not taken for a retry of the first.
             let mut first = self.clone();
             first.step.number = RequestId::fresh().to_string();
-            match first.record_as(id, Step::Sent).await {
+            match first.record_with_id(id, Step::Sent).await {
                 Err(error) if error.is(Reason::RequestReused) => {}
                 result => return result,
             }
@@ -120,7 +120,7 @@ impl TrackedCancellation {
         if before.confirmed || now.number != before.number {
             self.step.number = now.number;
             self.step.booked_on = now.booked_on;
-            return after_platform(request, self.record(Step::Confirmed).await);
+            return tolerate_refusal(request, self.record(Step::Confirmed).await);
         }
         if !now.reversed && !now.number.is_empty() {
             report(
@@ -149,7 +149,7 @@ impl TrackedCancellation {
         if has_confirmed_cancellation(&now) || reversals(&now) != reversals(before) {
             return Ok(());
         }
-        let name = format!("{}{INFERRED}", self.step.reference);
+        let name = format!("{}{INFERRED_SUFFIX}", self.step.reference);
         TrackedCancellation::named(&self.ledger, &now, name).record(Step::Confirmed).await
     }
 
@@ -157,7 +157,7 @@ impl TrackedCancellation {
     pub async fn withdraw_inferred(&self) -> Result<(), GatewayError> {
         let Some(payment) = self.ledger.payment(&self.step.payment).await? else { return Ok(()) };
         for known in &payment.cancellations {
-            if known.confirmed && known.reference.ends_with(INFERRED) {
+            if known.confirmed && known.reference.ends_with(INFERRED_SUFFIX) {
                 let inferred = TrackedCancellation::named(&self.ledger, &payment, known.reference.clone());
                 inferred.record(Step::Withdrawn).await?;
             }
@@ -167,12 +167,12 @@ impl TrackedCancellation {
 
     /// The payment, if its aid has been refunded.
     pub async fn returned(&self) -> Result<Option<Payment>, GatewayError> {
-        Ok(self.ledger.payment(&self.step.payment).await?.filter(is_returned))
+        Ok(self.ledger.payment(&self.step.payment).await?.filter(is_returned_by_institution))
     }
 }
 
 /// Reports a ledger refusal as an incident and succeeds, because the platform has already acted.
-pub fn after_platform(request: &Request, result: Result<(), GatewayError>) -> Result<(), GatewayError> {
+pub fn tolerate_refusal(request: &Request, result: Result<(), GatewayError>) -> Result<(), GatewayError> {
     match result {
         Err(error) if error.is_unreachable() => return Err(GatewayError::Unknown),
         Err(error) => {

@@ -8,7 +8,7 @@ use super::key_check::cancellation_needs_key;
 use super::pay::{AnswerSubject, settlement_key, show_aid};
 use super::read_timeout::{FAIL_FAST_TIMEOUT, LEDGER_TIMEOUT};
 use super::rule_check::needs_newer_rules;
-use super::tracked::{TrackedCancellation, after_platform};
+use super::tracked::{TrackedCancellation, tolerate_refusal};
 use super::unaided::AidStatus;
 use super::{Exchange, Front, refuse_if_not_sent, retry_in_background};
 use crate::answer::Answer;
@@ -65,7 +65,7 @@ fn warn_of_foreign_code(exchange: &Exchange<'_>, answer: &mut Answer, code: &str
 }
 
 /// True if the platform has certainly not done a message.
-fn is_certainly_not_done(result: &Result<Answer, GatewayError>) -> bool {
+fn was_not_executed(result: &Result<Answer, GatewayError>) -> bool {
     result.as_ref().map_or_else(
         |error| *error == GatewayError::NotSent,
         |answer| answer.is_refused() || answer.is_moved(),
@@ -74,7 +74,7 @@ fn is_certainly_not_done(result: &Result<Answer, GatewayError>) -> bool {
 
 /// Turns an unreadable answer to a cancellation into an unknown outcome. A till that could read it would pay
 /// the aid out in cash.
-fn withhold_unread(answer: Answer) -> Result<Answer, GatewayError> {
+fn fail_if_unreadable(answer: Answer) -> Result<Answer, GatewayError> {
     if !answer.may_hide_outcome() {
         return Ok(answer);
     }
@@ -166,21 +166,21 @@ impl Front {
         tracked.send(id, &payment).await?;
 
         let result = self.send(exchange).await;
-        if is_certainly_not_done(&result) {
+        if was_not_executed(&result) {
             let is_cancelled = self.is_cancelled_already(request, &result);
             if is_cancelled {
-                after_platform(request, tracked.infer_cancellation(&payment).await)?;
+                tolerate_refusal(request, tracked.infer_cancellation(&payment).await)?;
             }
-            after_platform(request, tracked.record(Step::Failed).await)?;
+            tolerate_refusal(request, tracked.record(Step::Failed).await)?;
             return match tracked.returned().await.map_err(|_| GatewayError::Unknown)? {
                 Some(payment) if is_cancelled => Ok(repeated_cancellation(result?, &payment)),
                 returned => refused_cancellation(result, returned.as_ref()),
             };
         }
-        let mut answer = withhold_unread(result?)?;
+        let mut answer = fail_if_unreadable(result?)?;
         if answer.is_done() {
             let tracked = tracked.answered(&answer.output("setlinfo").unwrap_or_default());
-            after_platform(request, tracked.record(Step::Confirmed).await)?;
+            tolerate_refusal(request, tracked.record(Step::Confirmed).await)?;
             show_aid(exchange, &mut answer, &payment, AnswerSubject::Cancellation);
         }
         Ok(answer)
@@ -202,7 +202,8 @@ impl Front {
         let psn_no = info.text("psn_no").or_else(|| exchange.data.text("psn_no"));
         let ids = self.persons.identify(&info, psn_no).map(|patient| patient.ids).unwrap_or_default();
         for person in ids {
-            if let Some(payment) = exchange.ledger.foreign_payment(&person.to_string(), bill).await {
+            if let Some(payment) = exchange.ledger.other_institution_payment(&person.to_string(), bill).await
+            {
                 show_aid(exchange, &mut answer, &payment, AnswerSubject::Cancellation);
                 warn_of_foreign_code(exchange, &mut answer, &payment.institution);
                 break;
@@ -226,7 +227,7 @@ impl Front {
             let request = exchange.request.clone();
             let info = answer.output("setlinfo").unwrap_or_default();
             retry_in_background(move || {
-                let work = return_late_aid(ledger.clone(), request.clone(), bill.clone(), info.clone());
+                let work = refund_missed_aid(ledger.clone(), request.clone(), bill.clone(), info.clone());
                 let request = request.clone();
                 async move { is_finished(&request, work.await) }
             });
@@ -293,7 +294,7 @@ impl Front {
         if money == MoneyTransaction::Settle && is_cancelled(ledger, &original).await {
             let answer = self.send_reversal(exchange).await?;
             if answer.is_done() {
-                after_platform(request, ledger.reverse(infno, &original).await)?;
+                tolerate_refusal(request, ledger.reverse(infno, &original).await)?;
             }
             return Ok(answer);
         }
@@ -399,14 +400,14 @@ impl Front {
         tracked.record(Step::Withdrawn).await?;
 
         let result = self.send(exchange).await;
-        if is_certainly_not_done(&result) {
+        if was_not_executed(&result) {
             tracked.restore(request, &before).await?;
             return result.map_err(|_| GatewayError::Unknown);
         }
         let mut answer = result?;
         if answer.is_done() {
-            after_platform(request, tracked.record(Step::Reversed).await)?;
-            after_platform(request, tracked.withdraw_inferred().await)?;
+            tolerate_refusal(request, tracked.record(Step::Reversed).await)?;
+            tolerate_refusal(request, tracked.withdraw_inferred().await)?;
             if let Some(payment) = tracked.returned().await.map_err(|_| GatewayError::Unknown)? {
                 let message = "a settlement stands again, and its aid stays refunded";
                 report(Incident::AidAstray, request, message, None);
@@ -419,7 +420,7 @@ impl Front {
 
 /// Refunds aid that another gateway has paid for a settlement that was cancelled while the ledger was
 /// unreachable. `info` is the platform's answer to that cancellation.
-async fn return_late_aid(
+async fn refund_missed_aid(
     ledger: LedgerClient,
     request: Request,
     bill: String,
@@ -451,7 +452,7 @@ fn reverse_later(ledger: &LedgerClient, request: &Request, infno: &str, original
 
 /// True if work in the background needs no further attempt.
 fn is_finished(request: &Request, done: Result<(), GatewayError>) -> bool {
-    after_platform(request, done).is_ok()
+    tolerate_refusal(request, done).is_ok()
 }
 
 /// The answer to a cancellation that the platform has not executed. `payment` is set if its aid was refunded

@@ -1,9 +1,9 @@
 //! Finds the bills whose till rows do not prove what a restore has lost.
 
-use super::{TillRow, first_aid};
+use super::{TillRow, original_aid};
 use crate::error::GatewayError;
 use crate::ledger::LedgerClient;
-use crate::lost_days::{CLOCK_MARGIN, at_platform};
+use crate::lost_days::{CLOCK_MARGIN, earliest_platform_time};
 use crate::message::{CANCELLATIONS, SETTLEMENTS};
 use crate::{clock, ids};
 use client::v1::{Cancellation, Payment};
@@ -130,7 +130,7 @@ async fn payment_of_message(
     Ok(ledger.find(&ids::reference(&settlement.msgid)).await?.into_iter().find(|payment| {
         payment.booked_on.as_ref().is_none_or(|day| *day == settlement.day)
             && (payment.beneficiary == settlement.person
-                || first_aid(payment) == settlement.aid.fen().cast_signed())
+                || original_aid(payment) == settlement.aid.fen().cast_signed())
     }))
 }
 
@@ -221,7 +221,7 @@ pub(super) async fn about(
         if is_new && !payment.reversed && rows.iter().any(|row| row.cancels.is_none() && row.is_void) {
             return Ok(Some(Doubt::PaidSince));
         }
-        let fits = aid == first_aid(&payment);
+        let fits = aid == original_aid(&payment);
         return Ok((!fits).then_some(Doubt::RowsDiffer));
     }
 
@@ -243,7 +243,7 @@ pub(super) async fn about(
     }
     let time = format!("{} {}", settlement.day, settlement.time);
     let may_be_lost = evidence.lost_after.is_some_and(|after| {
-        let earliest = clock::date_time(at_platform(after));
+        let earliest = clock::date_time(earliest_platform_time(after));
         time >= earliest || earliest.starts_with(&time)
     });
     let is_future = settlement.day > clock::date_time(SystemTime::now() + CLOCK_MARGIN);

@@ -2,7 +2,7 @@
 //! 4101: the list of a settlement is checked against it (结算清单上传).
 
 use super::people::Patient;
-use super::settle::{aid_left, settlement};
+use super::settle::{remaining_aid_json, settlement};
 use super::{AREA, Context};
 use crate::error::GatewayError;
 use crate::fields::{Fields, yuan};
@@ -25,7 +25,7 @@ pub(super) async fn person(context: &Context<'_>) -> Result<Output, GatewayError
         .with("naty", "01")
         .with("brdy", "1965-01-01")
         .with("age", 61.0)
-        .with("exp_content", aid_left(&balances));
+        .with("exp_content", remaining_aid_json(&balances));
     let insurance = Fields::default()
         .with_fen("balc", fen(&balances.available))
         .with("insutype", (patient.insurance() as i32).to_string())

@@ -124,7 +124,7 @@ pub(super) async fn settle(context: &Context<'_>, fault: &mut Option<Fault>) -> 
     let balances = context.client.balances(&share.person).await?.value;
     let info = settlement(context, &data, Some(&patient), &payment, &payment.payment, 1)
         .with_fen("balc", fen(&balances.available))
-        .with("exp_content", aid_left(&balances));
+        .with("exp_content", remaining_aid_json(&balances));
     let output = Fields::default().with("setlinfo", info).with("setldetail", [(); 0]);
 
     let mut warnings = Vec::new();
@@ -140,7 +140,7 @@ pub(super) async fn settle(context: &Context<'_>, fault: &mut Option<Fault>) -> 
 }
 
 /// The money that is left in the quotas of relatives. The interface has no field of its own for it.
-pub(super) fn aid_left(balances: &Balances) -> String {
+pub(super) fn remaining_aid_json(balances: &Balances) -> String {
     format!(r#"{{"mulaid_balc":"{}"}}"#, balances.received_unused)
 }
 

@@ -1,6 +1,6 @@
 //! The first pass over a table: adds up its amounts, and finds its time, its rounded numbers and its repeated keys.
 
-use super::rounding::{DocumentTally, Rounding, ZeroTally};
+use super::rounding::{DocumentTally, Rounding, TrailingZeroTally};
 use super::rows::Repeat;
 use super::{Rows, Table};
 use crate::observer::Observer;
@@ -12,7 +12,7 @@ use std::time::{Duration, SystemTime};
 
 /// How far a file's time may be ahead of this machine's clock. A file dated further ahead would count as the
 /// newest, however old its rows are.
-const MAX_AHEAD: Duration = Duration::from_hours(1);
+const MAX_FUTURE_SKEW: Duration = Duration::from_hours(1);
 
 /// Facts about the whole table.
 #[derive(Default)]
@@ -50,7 +50,8 @@ impl Findings {
         let empty_columns = table.header.columns().map(|column| column.en).collect();
         let mut findings = Findings { empty_columns, ..Findings::default() };
         let mut documents = DocumentTally::default();
-        let mut zeros: Vec<_> = table.rows()?.id_columns().map(|name| (name, ZeroTally::default())).collect();
+        let mut zeros: Vec<_> =
+            table.rows()?.id_columns().map(|name| (name, TrailingZeroTally::default())).collect();
         let mut sorter = ExternalSorter::beside(&table.path);
         let mut newest = None;
         let mut skipped = 0;
@@ -80,7 +81,7 @@ impl Findings {
             }
         }
         drop(progress);
-        if newest.unwrap_or(table.exported_at()) > SystemTime::now() + MAX_AHEAD {
+        if newest.unwrap_or(table.exported_at()) > SystemTime::now() + MAX_FUTURE_SKEW {
             let message = tr!("the time of {} lies in the future; nothing was sent", table.path.display());
             return Err(CliError::new(Exit::Differs, message).next(tr!("correct exported_at, or the clock")));
         }

@@ -17,7 +17,7 @@ const END_WORDS: [&str; 6] = [
 ];
 
 /// Fails if an unread column may matter. `columns` are all that the kind reads.
-pub(super) fn check_unread(header: &TableReader, columns: &[Column]) -> Result<(), String> {
+pub(super) fn check_unread_columns(header: &TableReader, columns: &[Column]) -> Result<(), String> {
     let lacking = || columns.iter().filter(|column| !header.has(column.en));
     for heading in header.unread_headings() {
         // A file with hardly any Chinese is valid in both encodings.

@@ -6,7 +6,7 @@ use identity::{DocumentFault, IdentityDocument, OddNumbers};
 use spreadsheet::RawCell;
 
 /// The accepted rate of false positives: the share of files whose ids look rounded by chance alone.
-const FALSE_ALARMS: f64 = 0.002;
+const MAX_FALSE_POSITIVE_RATE: f64 = 0.002;
 const CARD_DIGITS: usize = 18;
 /// The fewest wrong check digits that prove rounding to a double. About one real number in twenty looks like
 /// a double by chance.
@@ -139,26 +139,27 @@ impl DocumentTally {
 
 /// Counts the long numbers of a column that have only zeros after the digits that a spreadsheet keeps.
 #[derive(Default)]
-pub struct ZeroTally {
+pub struct TrailingZeroTally {
     suspects: u32,
     /// The number of suspects expected by chance.
     expected: f64,
 }
 
-impl ZeroTally {
+impl TrailingZeroTally {
     pub fn is_suspect(cell: RawCell<'_>) -> bool {
-        cell.endangered_digits().is_some_and(|digits| digits.bytes().all(|digit| digit == b'0'))
+        cell.roundable_digits().is_some_and(|digits| digits.bytes().all(|digit| digit == b'0'))
     }
 
     pub fn add(&mut self, cell: RawCell<'_>) {
-        self.suspects += u32::from(ZeroTally::is_suspect(cell));
-        self.expected += cell.endangered_digits().map_or(0.0, |digits| 0.1_f64.powf(digits.len() as f64));
+        self.suspects += u32::from(TrailingZeroTally::is_suspect(cell));
+        self.expected += cell.roundable_digits().map_or(0.0, |digits| 0.1_f64.powf(digits.len() as f64));
     }
 
     /// True if there are too many suspects for chance, which gives `k` or more with a probability of at most
     /// `expected^k / k!`.
     pub fn is_rounded(&self) -> bool {
-        (1..=self.suspects).map(|k| (self.expected / f64::from(k)).ln()).sum::<f64>() < FALSE_ALARMS.ln()
+        (1..=self.suspects).map(|k| (self.expected / f64::from(k)).ln()).sum::<f64>()
+            < MAX_FALSE_POSITIVE_RATE.ln()
     }
 }
 
@@ -212,7 +213,7 @@ mod tests {
     #[test]
     fn ids_pass_for_rounded_only_if_too_many_end_with_zeros() {
         let is_rounded = |serials: &[u64]| {
-            let mut tally = ZeroTally::default();
+            let mut tally = TrailingZeroTally::default();
             serials.iter().for_each(|serial| tally.add(RawCell::new(&format!("410100270109{serial:06}"))));
             tally.is_rounded()
         };

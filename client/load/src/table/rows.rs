@@ -2,7 +2,7 @@
 //! row.
 
 use super::Table;
-use super::rounding::{self, ZeroTally};
+use super::rounding::{self, TrailingZeroTally};
 use crate::kinds::{BENEFICIARY, COMMON, DONOR, PERSON, PersonColumns};
 use identity::{DocumentFault, IdentityDocument, OddNumbers};
 use ledger::Fen;
@@ -113,7 +113,9 @@ impl Rows {
         })?;
         for name in self.id_columns() {
             self.id(name)?;
-            if self.table.findings.rounded_columns.contains(&name) && ZeroTally::is_suspect(self.raw(name)) {
+            if self.table.findings.rounded_columns.contains(&name)
+                && TrailingZeroTally::is_suspect(self.raw(name))
+            {
                 let cause = tr!(
                     "a spreadsheet has rounded the numbers of this column, which end with zeros. Take them from the source again, \
                      as text. If this one is right, put an apostrophe before it"

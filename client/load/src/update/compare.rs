@@ -3,7 +3,7 @@
 use super::change::{Change, ChangedPerson};
 use super::conflicts::Conflict;
 use super::former::{Claims, Former};
-use super::look_up::{Finding, LookUp, PersonLine, Round};
+use super::look_up::{Finding, PersonLine, PersonLookup, Round};
 use super::plan::{Plan, Planner, insured_elsewhere};
 use super::row::{Columns, Facts};
 use super::{RejectedLine, Update, UpdatePlan, UpdateTally};
@@ -58,13 +58,13 @@ pub(super) async fn compare(update: &Update<'_>) -> Result<UpdatePlan, CliError>
         let lookups = searched.try_flatten().map(|searched| async move {
             let (rows, (presence, formers)) = searched?;
             let finding =
-                LookUp { update, planner, claims, rows: &rows, round }.run(presence, &formers).await?;
+                PersonLookup { update, planner, claims, rows: &rows, round }.run(presence, &formers).await?;
             Ok::<_, CliError>((finding, rows))
         });
         let mut findings = pin!(lookups.buffer_unordered(MAX_CONCURRENT_LOOKUPS));
         while let Some((finding, rows)) = findings.try_next().await? {
             if !matches!(finding, Finding::Superseded) {
-                claims.note_present(rows[0].person);
+                claims.mark_as_current(rows[0].person);
             }
             match finding {
                 Finding::Superseded => plan.add(rows, Ok(Plan::PassedOver))?,

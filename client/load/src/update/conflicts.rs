@@ -74,7 +74,7 @@ pub(super) fn write(table: &Table, conflicts: ExternalSorter<Conflict>) -> Resul
     }
     csv.finish().map_err(unwritten)?;
     let later = (2..=u32::MAX).map(|number| table.path.with_extension(format!("conflicts-{number}.csv")));
-    file.persist_as_any([first].into_iter().chain(later))
+    file.persist_as_first_free([first].into_iter().chain(later))
 }
 
 /// What has become of a row.
@@ -99,7 +99,7 @@ pub struct Review {
 }
 
 /// Applies the national agency's decisions in a file of conflicts. It is safe to run again.
-pub struct Arbiter {
+pub struct ConflictResolver {
     pub client: Client,
     pub clock: crate::ClusterClock,
     pub is_dry_run: bool,
@@ -134,7 +134,7 @@ impl Claim {
     }
 }
 
-impl Arbiter {
+impl ConflictResolver {
     /// Loads the accepted rows. Sends nothing if a row is unreadable, or a person is accepted twice.
     pub async fn load(&self, table: &Table, mut show: impl FnMut(Review)) -> Result<(), CliError> {
         // Check the permission first: lookups without it just find nobody.

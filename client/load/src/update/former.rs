@@ -62,7 +62,7 @@ impl Claims {
         self.0.borrow().contains_key(&document)
     }
 
-    pub fn note_present(&self, person: Bytes) {
+    pub fn mark_as_current(&self, person: Bytes) {
         self.0.borrow_mut().entry(person).and_modify(|claim| *claim = None);
     }
 
@@ -91,24 +91,24 @@ pub(super) async fn record_to_rename(
         Some(record) if record.account.is_some() => tr!("its holder has a personal account"),
         Some(record) => return Ok(Ok(record)),
     };
-    Ok(Err(for_the_desk(&obstacle)))
+    Ok(Err(needs_clerk_message(&obstacle)))
 }
 
-pub(super) fn both_are_enrolled() -> String {
-    for_the_desk(&tr!("the new document has a record, too"))
+pub(super) fn both_enrolled_message() -> String {
+    needs_clerk_message(&tr!("the new document has a record, too"))
 }
 
 pub(super) fn would_end_relations() -> String {
-    for_the_desk(&tr!("the row would end its holder's relations"))
+    needs_clerk_message(&tr!("the row would end its holder's relations"))
 }
 
-pub(super) fn has_come_back() -> String {
+pub(super) fn replaced_document_message() -> String {
     tr!(
         "the ledger has replaced this document by another one: export the new one; if that is somebody else's, let a clerk free it at the desk (free_id)"
     )
 }
 
-fn for_the_desk(obstacle: &str) -> String {
+fn needs_clerk_message(obstacle: &str) -> String {
     tr!(
         "the former document is in the ledger, and {obstacle}: let a clerk check it, and correct the id at the desk",
         obstacle

@@ -3,7 +3,7 @@
 use super::change::{Change, ChangeKind};
 use super::former::{self, Claims, Former};
 use super::order::Statement;
-use super::plan::{Plan, Planner, insured_elsewhere, registered_as_dead};
+use super::plan::{Plan, Planner, death_registered_message, insured_elsewhere};
 use super::row::Facts;
 use super::waiting::{self, Waiting};
 use super::{UnknownPersons, Update};
@@ -62,7 +62,7 @@ impl From<Result<Plan, String>> for Finding {
 }
 
 /// The rows of one person, with what is needed to judge them.
-pub(super) struct LookUp<'a> {
+pub(super) struct PersonLookup<'a> {
     pub update: &'a Update<'a>,
     pub planner: &'a Planner<'a>,
     pub claims: &'a Claims,
@@ -70,19 +70,21 @@ pub(super) struct LookUp<'a> {
     pub round: Round,
 }
 
-impl LookUp<'_> {
+impl PersonLookup<'_> {
     fn id(&self) -> Uuid {
         Uuid::from_bytes(self.rows[0].person)
     }
 
     /// `formers` are those of the person's former documents that are enrolled.
     pub async fn run(&self, presence: Presence, formers: &[(Former, Presence)]) -> Result<Finding, CliError> {
-        if self.round == Round::FileIds && self.claims.contains(self.rows[0].person) && self.have_rows_ended()
+        if self.round == Round::FileIds
+            && self.claims.contains(self.rows[0].person)
+            && self.all_rows_end_insurance()
         {
             return Ok(Finding::Superseded);
         }
         let person = match presence {
-            Presence::NotEnrolled if !formers.is_empty() => return self.judge_renamed(formers).await,
+            Presence::NotEnrolled if !formers.is_empty() => return self.plan_id_replacement(formers).await,
             Presence::NotEnrolled => None,
             _ => self.update.agency.person(self.id()).await?,
         };
@@ -109,24 +111,27 @@ impl LookUp<'_> {
         let can_be_renamed =
             |person: &v1::Person| person.account.is_none() && self.update.agency.scope.insures(person);
         let has_only_former_rows = self.rows.iter().all(|row| row.is_replaced);
-        if has_only_former_rows && person.as_ref().is_some_and(can_be_renamed) && self.have_rows_ended() {
-            return Ok(Err(former::has_come_back()).into());
+        if has_only_former_rows
+            && person.as_ref().is_some_and(can_be_renamed)
+            && self.all_rows_end_insurance()
+        {
+            return Ok(Err(former::replaced_document_message()).into());
         }
         // A death or a termination is applied even if the documents need a clerk's review.
         let may_wait = matches!(finding, Finding::Judged { ends_relations: false, plan: Ok(_), .. });
         let Some(person) = person.filter(|_| may_wait) else { return Ok(finding) };
         if formers.iter().any(|(former, _)| is_other_record(&person, *former)) {
-            return Ok(Err(former::both_are_enrolled()).into());
+            return Ok(Err(former::both_enrolled_message()).into());
         }
         // An earlier export with a mistyped former document may have given this record to somebody else.
         if has_only_former_rows && can_be_renamed(&person) {
-            return Ok(Err(former::has_come_back()).into());
+            return Ok(Err(former::replaced_document_message()).into());
         }
         Ok(finding)
     }
 
     /// True if all rows stop or terminate an insurance, without a death.
-    fn have_rows_ended(&self) -> bool {
+    fn all_rows_end_insurance(&self) -> bool {
         let has_ended = |facts: &Facts| {
             matches!(facts.status, Status::Stopped | Status::Terminated) && facts.died_on.is_none()
         };
@@ -134,7 +139,7 @@ impl LookUp<'_> {
     }
 
     /// Plans the changes against the former document's record, starting with the replacement of its id.
-    async fn judge_renamed(&self, formers: &[(Former, Presence)]) -> Result<Finding, CliError> {
+    async fn plan_id_replacement(&self, formers: &[(Former, Presence)]) -> Result<Finding, CliError> {
         if self.round == Round::FileIds {
             // Only after the first round is it known whether the file also uses the former document as a
             // current one.
@@ -266,7 +271,7 @@ fn plan_after_refusal(outcome: &Outcome, row: &Facts, continuation: &Continuatio
     let Outcome::Refused(refused) = outcome else { return Err(insured_elsewhere()) };
     match refused.reason {
         Reason::PersonDeceased if row.status == Status::Deceased => Ok(Plan::LeftOut),
-        Reason::PersonDeceased => Err(registered_as_dead()),
+        Reason::PersonDeceased => Err(death_registered_message()),
         Reason::PersonEnrolled if matches!(continuation, Continuation::NotForStaff) => Err(tr!(
             "an insurance that continues in the same province is a move, which staff cannot report: load the row with the certificate of \
              the area's system"

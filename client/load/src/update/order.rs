@@ -13,7 +13,7 @@ pub(super) struct Statement {
 }
 
 /// True unless the row names another kind of insurance or another area than the ledger has.
-pub(super) fn names_insurance_of(row: &Facts, person: &v1::Person) -> bool {
+pub(super) fn matches_insurance_of(row: &Facts, person: &v1::Person) -> bool {
     is_of_same_kind(row, person) && row.area.as_ref().is_none_or(|area| *area == person.area)
 }
 
@@ -54,8 +54,8 @@ pub(super) fn weigh(row: &Facts, present: Option<Present>) -> Option<Ordering> {
 }
 
 /// Drops the rows that rank below the ledger's insurance with this agency, as updated by the file.
-pub(super) fn drop_lower(rows: &mut Vec<Statement>, person: &v1::Person, in_ledger: Present) {
-    let own = rows.iter().filter(|row| names_insurance_of(&row.facts, person));
+pub(super) fn drop_outranked_rows(rows: &mut Vec<Statement>, person: &v1::Person, in_ledger: Present) {
+    let own = rows.iter().filter(|row| matches_insurance_of(&row.facts, person));
     let own = own.max_by_key(|row| precedence(&row.facts, Some(person)));
     let own = own.and_then(|row| insurance_in(&row.facts, Some(person)));
     let own = own.map(|Present { insurance, status, .. }| Present { insurance, status, ..in_ledger });
@@ -68,7 +68,7 @@ pub(super) fn drop_lower(rows: &mut Vec<Statement>, person: &v1::Person, in_ledg
     rows.retain(|Statement { facts, .. }| {
         let status = if facts.status == Status::Unspecified { Status::Normal } else { facts.status };
         match rank(&Facts { status, ..facts.clone() }, Some(person)) {
-            _ if names_insurance_of(facts, person) => true,
+            _ if matches_insurance_of(facts, person) => true,
             Some(Rank::Ended) => false,
             // Keep a move, which ends nothing. It may be the only change left after an interrupted update.
             _ if own.is_none() && is_of_same_kind(facts, person) && !present.is_donor => true,
@@ -82,7 +82,7 @@ pub(super) fn drop_lower(rows: &mut Vec<Statement>, person: &v1::Person, in_ledg
 fn precedence(row: &Facts, person: Option<&v1::Person>) -> (bool, Rank, [bool; 3]) {
     let rank = rank(row, person);
     let is_own = matches!(rank, Some(Rank::Ended | Rank::Arrears))
-        && person.is_some_and(|person| names_insurance_of(row, person));
+        && person.is_some_and(|person| matches_insurance_of(row, person));
     (
         row.status == Status::Deceased,
         rank.unwrap_or(Rank::Ended),
@@ -105,7 +105,7 @@ pub(super) fn current_row<'a>(
         (Status::Deceased, _) => other.died_on.is_none() || other.died_on == current.facts.died_on,
         _ if precedence(other, person) < precedence(&current.facts, person) => true,
         (Status::Terminated | Status::Arrears, _) => true,
-        (Status::Stopped, _) if person.is_some_and(|person| names_insurance_of(other, person)) => true,
+        (Status::Stopped, _) if person.is_some_and(|person| matches_insurance_of(other, person)) => true,
         _ => *other == current.facts,
     };
     match rows.iter().find(|other| !agrees(&other.facts)) {

@@ -1,7 +1,7 @@
 //! Decides what follows from the rows of one person, given the ledger's record. It calls no node.
 
 use super::change::{Change, ChangeKind};
-use super::order::{self, Statement, names_insurance_of};
+use super::order::{self, Statement, matches_insurance_of};
 use super::row::{Columns, Facts};
 use crate::agency::Presence;
 use crate::scope::Scope;
@@ -88,7 +88,7 @@ impl Planner<'_> {
         if is_elsewhere && areas.iter().all(|area| !area.starts_with(self.scope.province())) {
             areas.first().map_or(Ok(()), |area| self.check_area(area))?;
         }
-        let stopped_next_door = person.and_then(|person| self.stopped_next_door(&rows, person));
+        let stopped_in_other_area = person.and_then(|person| self.stopped_in_other_area(&rows, person));
         if is_elsewhere && !has_death {
             rows.retain(|row| order::weigh(&row.facts, presence.insurance()) != Some(Ordering::Less));
         } else if let Some((person, present)) = person.zip(presence.insurance())
@@ -96,7 +96,7 @@ impl Planner<'_> {
             && !has_death
         {
             self.check_areas(&rows, person)?;
-            order::drop_lower(&mut rows, person, present);
+            order::drop_outranked_rows(&mut rows, person, present);
         }
         if rows.is_empty() {
             return Ok(if is_elsewhere { Plan::LeftOut } else { Plan::PassedOver });
@@ -107,7 +107,7 @@ impl Planner<'_> {
         {
             return Err(ends_other_insurance(person));
         }
-        if let Some((person, other_line)) = person.zip(stopped_next_door)
+        if let Some((person, other_line)) = person.zip(stopped_in_other_area)
             && facts.status == Status::Terminated
             && person.status() != Status::Terminated
             && (!person.donors.is_empty() || presence.insurance().is_some_and(|present| present.is_donor))
@@ -119,7 +119,7 @@ impl Planner<'_> {
                 other_line
             ));
         }
-        if is_elsewhere && let Some(plan) = self.unless_it_arrives(facts, presence) {
+        if is_elsewhere && let Some(plan) = self.plan_if_insured_elsewhere(facts, presence) {
             return Ok(plan);
         }
         if let Some(person) = person
@@ -136,7 +136,7 @@ impl Planner<'_> {
 
     /// The line of a stopped insurance of the ledger's kind in another area of the province. The person may have moved
     /// there, which ends no relation, or may have left it long ago.
-    fn stopped_next_door(&self, rows: &[Statement], person: &v1::Person) -> Option<u64> {
+    fn stopped_in_other_area(&self, rows: &[Statement], person: &v1::Person) -> Option<u64> {
         let is_next_door = |area: &String| *area != person.area && area.starts_with(self.scope.province());
         let is_stopped = |row: &Facts| row.status == Status::Stopped && order::is_of_same_kind(row, person);
         let found = rows
@@ -148,7 +148,7 @@ impl Planner<'_> {
     /// Fails if the only rows that could match the ledger's insurance name no pooling area of the province,
     /// but a district, say. They would look like former insurances.
     fn check_areas(&self, rows: &[Statement], person: &v1::Person) -> Result<(), String> {
-        if rows.iter().any(|row| names_insurance_of(&row.facts, person)) {
+        if rows.iter().any(|row| matches_insurance_of(&row.facts, person)) {
             return Ok(());
         }
         let similar = rows.iter().filter(|row| order::is_of_same_kind(&row.facts, person));
@@ -166,7 +166,7 @@ impl Planner<'_> {
 
     /// The plan for another agency's person. None if the row may move her here. An unregistered death is
     /// never left out.
-    fn unless_it_arrives(&self, row: &Facts, presence: Presence) -> Option<Plan> {
+    fn plan_if_insured_elsewhere(&self, row: &Facts, presence: Presence) -> Option<Plan> {
         let is_in_force = matches!(presence, Presence::InForce(_));
         let is_conflict = if row.status != Status::Deceased {
             let is_higher = order::weigh(row, presence.insurance()) == Some(Ordering::Greater);
@@ -193,7 +193,7 @@ impl Planner<'_> {
     /// The changes that replace a provisional enrolment with the row's data.
     fn confirmation(&self, row: &Facts, person: &v1::Person, area: &str) -> Result<Vec<Change>, String> {
         let has_ended = matches!(row.status, Status::Stopped | Status::Terminated);
-        if has_ended && !names_insurance_of(row, person) {
+        if has_ended && !matches_insurance_of(row, person) {
             return Err(ends_other_insurance(person));
         }
         self.check_area(area)?;
@@ -251,18 +251,18 @@ impl Planner<'_> {
         let changes = match (row.status, person.status()) {
             (Status::Deceased, _) => return self.death(row, person),
             (Status::Terminated | Status::Unspecified, Status::Terminated | Status::Deceased) => Vec::new(),
-            (_, Status::Deceased) => return Err(registered_as_dead()),
+            (_, Status::Deceased) => return Err(death_registered_message()),
             (Status::Normal | Status::Arrears | Status::Stopped | Status::Terminated, Status::Frozen) => {
                 return Err(tr!(
                     "the ledger has frozen the insurance, and only set_insurance_status lifts a freeze"
                 ));
             }
-            (Status::Terminated, _) if names_insurance_of(row, person) => {
+            (Status::Terminated, _) if matches_insurance_of(row, person) => {
                 self.columns.check_complete(row)?;
                 vec![Change::Terminate]
             }
             (Status::Stopped, present)
-                if present != Status::Terminated && !names_insurance_of(row, person) =>
+                if present != Status::Terminated && !matches_insurance_of(row, person) =>
             {
                 return Err(ends_other_insurance(person));
             }
@@ -318,7 +318,7 @@ impl Planner<'_> {
         }
 
         if row.status == Status::Stopped && status != Status::Stopped {
-            self.columns.check_understood(row)?;
+            self.columns.check_no_unread_details(row)?;
         }
         changes.extend(status_change(row, status));
         changes.extend(row.retired.filter(|retired| *retired != person.retired).map(Change::SetRetired));
@@ -383,7 +383,7 @@ fn ends_other_insurance(person: &v1::Person) -> String {
     )
 }
 
-pub(super) fn registered_as_dead() -> String {
+pub(super) fn death_registered_message() -> String {
     tr!(
         "the ledger has registered the person's death. If that is false, the insuring province sends revoke_death"
     )

@@ -65,7 +65,7 @@ impl Columns {
     }
 
     /// Fails if the row lacks its insurance or its area, and an unread column may hold it.
-    pub fn check_understood(&self, row: &Facts) -> Result<(), String> {
+    pub fn check_no_unread_details(&self, row: &Facts) -> Result<(), String> {
         if self.unread.is_empty() || row.insurance != Insurance::Unspecified && row.area.is_some() {
             return Ok(());
         }
@@ -75,7 +75,7 @@ impl Columns {
         ))
     }
 
-    /// Like `check_understood`, but also fails if the row's insurance or area cell is empty.
+    /// Like `check_no_unread_details`, but also fails if the row's insurance or area cell is empty.
     pub fn check_complete(&self, row: &Facts) -> Result<(), String> {
         if self.has_insurance && row.insurance == Insurance::Unspecified
             || self.has_area && row.area.is_none()
@@ -84,7 +84,7 @@ impl Columns {
                 "the row may be about another insurance than the ledger's: fill in the kind and the area"
             ));
         }
-        self.check_understood(row)
+        self.check_no_unread_details(row)
     }
 }
 

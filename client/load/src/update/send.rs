@@ -72,7 +72,7 @@ async fn send_batch(agency: &Agency, persons: Vec<ChangedPerson>) -> Result<Vec<
     let renamed: Vec<&mut Sent> = renamed.collect();
     let ids: Vec<_> = renamed.iter().map(|sent| sent.person.person()).collect();
     for (sent, presence) in renamed.into_iter().zip(agency.presence(&ids).await?) {
-        sent.refused = presence.is_enrolled().then(former::both_are_enrolled);
+        sent.refused = presence.is_enrolled().then(former::both_enrolled_message);
     }
     loop {
         let unrefused = batch.iter().enumerate().filter(|(_, sent)| sent.refused.is_none());

@@ -32,7 +32,7 @@ impl Target {
     }
 
     /// The `--out` to suggest next: the same folder, or a placeholder.
-    pub fn next_out(&self) -> String {
+    pub fn suggested_out(&self) -> String {
         match self {
             Target::File(_) => "…".into(),
             Target::Folder(folder) => folder.display().to_string(),

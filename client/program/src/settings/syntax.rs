@@ -44,7 +44,7 @@ pub(super) fn explain_value(message: &str) -> String {
 }
 
 /// Explains a TOML syntax error in a line.
-pub(super) fn explain_grammar(message: &str, line: &str) -> String {
+pub(super) fn explain_syntax_error(message: &str, line: &str) -> String {
     let outside_quotes: String = line.split(['"', '\'']).step_by(2).collect();
     let code = outside_quotes.split('#').next().unwrap_or_default();
     if let Some(explanation) = code.chars().find_map(explain_character) {

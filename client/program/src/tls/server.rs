@@ -51,7 +51,7 @@ impl ServerCertificate {
         let is_rsa = matches!(own.public_key().parsed(), Ok(PublicKey::RSA(_)));
 
         let subjects = clients.iter().flat_map(|authority| authority.verifier.root_hint_subjects());
-        let verifier = Arc::new(ProofOfKey {
+        let verifier = Arc::new(KeyPossessionVerifier {
             subjects: subjects.cloned().collect(),
             algorithms: provider().signature_verification_algorithms,
         });
@@ -122,8 +122,9 @@ impl ClientAuthority {
         let (own, intermediates) = chain.split_first().ok_or(Error::NoCertificatesPresented)?;
         self.verifier.verify_client_cert(own, intermediates, UnixTime::now())?;
         let key = revocation_key(own).unwrap_or_default();
-        let has_list = self.lists.is_empty() || self.lists.iter().any(|list| key.starts_with(&list.issuer));
-        if has_list { Ok(()) } else { Err(CertificateError::UnknownRevocationStatus.into()) }
+        let is_review_file =
+            self.lists.is_empty() || self.lists.iter().any(|list| key.starts_with(&list.issuer));
+        if is_review_file { Ok(()) } else { Err(CertificateError::UnknownRevocationStatus.into()) }
     }
 
     /// True if one of these authorities is in `others`, or was issued by one of them.
@@ -140,13 +141,13 @@ impl ClientAuthority {
 
 /// A verifier that only checks the client's handshake signature. The service checks the certificate later.
 #[derive(Debug)]
-struct ProofOfKey {
+struct KeyPossessionVerifier {
     /// The authorities by which a browser chooses its certificate.
     subjects: Vec<DistinguishedName>,
     algorithms: WebPkiSupportedAlgorithms,
 }
 
-impl ClientCertVerifier for ProofOfKey {
+impl ClientCertVerifier for KeyPossessionVerifier {
     fn offer_client_auth(&self) -> bool {
         !self.subjects.is_empty()
     }

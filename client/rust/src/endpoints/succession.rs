@@ -13,7 +13,7 @@
 //! An address may also lead to another ledger, as after a `cluster init` in place of `add-learner`. The
 //! client uses only the ledger that has the most addresses.
 
-use super::{Target, connect_apart};
+use super::{Target, connect_unpooled};
 use crate::trust::Keyring;
 use crate::unary::{unary, with_timeout};
 use futures::FutureExt;
@@ -74,7 +74,7 @@ async fn has_quorum(channel: Channel) -> bool {
 
 /// The clusters that a client has seen, shared by all clients derived from it.
 #[derive(Debug)]
-pub(crate) struct Succession {
+pub(crate) struct ClusterTracker {
     addresses: Vec<String>,
     keyring: Option<Keyring>,
     survey: OnceLock<Survey>,
@@ -106,9 +106,9 @@ impl Seen {
     }
 }
 
-impl Succession {
-    pub(crate) fn new(addresses: &[String], keyring: Option<&Keyring>) -> Arc<Succession> {
-        Arc::new(Succession {
+impl ClusterTracker {
+    pub(crate) fn new(addresses: &[String], keyring: Option<&Keyring>) -> Arc<ClusterTracker> {
+        Arc::new(ClusterTracker {
             addresses: addresses.to_vec(),
             keyring: keyring.cloned(),
             survey: OnceLock::new(),
@@ -124,7 +124,7 @@ impl Succession {
     fn ask_all(&self, ask: impl Fn(String, Channel) -> BoxFuture<'static, ()>) -> Survey {
         let addresses = self.addresses.iter().filter(|_| self.addresses.len() > 1);
         let questions = addresses.filter_map(|address| {
-            let channel = connect_apart(address, self.keyring.as_ref()).ok()?;
+            let channel = connect_unpooled(address, self.keyring.as_ref()).ok()?;
             Some(tokio::spawn(timeout(ANSWER_TIMEOUT, ask(address.clone(), channel))))
         });
         timeout(SURVEY_WAIT, join_all(questions)).map(drop).boxed().shared()
@@ -134,7 +134,7 @@ impl Succession {
     async fn survey(self: &Arc<Self>) {
         let start = || self.ask_all(|address, channel| self.clone().survey_one(address, channel).boxed());
         self.survey.get_or_init(start).clone().await;
-        self.wait_for_rivals().await;
+        self.wait_for_rival_checks().await;
     }
 
     async fn survey_one(self: Arc<Self>, address: String, channel: Channel) {
@@ -160,7 +160,7 @@ impl Succession {
         }
     }
 
-    async fn wait_for_rivals(&self) {
+    async fn wait_for_rival_checks(&self) {
         let searches: Vec<Survey> = self.seen().restored.values().cloned().collect();
         join_all(searches).await;
     }
@@ -190,7 +190,7 @@ impl Succession {
         if self.addresses.iter().any(|own| own == address) {
             self.seen().by_address.insert(address.to_owned(), cluster.clone());
         }
-        self.wait_for_rivals().await;
+        self.wait_for_rival_checks().await;
         let cluster = Arc::new(cluster);
         // A node may join a cluster while the connection lasts.
         if !cluster.ledger.is_empty() {

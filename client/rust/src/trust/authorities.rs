@@ -276,7 +276,7 @@ impl Authorities {
             self.lifting_lists(position, &serials)
                 .any(|later| verify(issuer, anchors, &intermediates, now, Some(later)).is_ok())
         };
-        let mut naming = self.revoked.iter().enumerate().filter(|(_, list)| names_any(list, &serials));
+        let mut naming = self.revoked.iter().enumerate().filter(|(_, list)| lists_any_serial(list, &serials));
         if naming.any(|(position, list)| is_revoked(position, list) && !is_lifted(position)) {
             return Err(self.refusal(&webpki::Error::CertRevoked, &end_entity));
         }
@@ -314,7 +314,7 @@ impl Authorities {
             let is_later = held_at? < issued_at(der).ok()?;
             let has_same_scope = other.issuer() == list.issuer()
                 && other.issuing_distribution_point() == list.issuing_distribution_point();
-            (is_later && has_same_scope && !names_any(other, serials)).then_some(other)
+            (is_later && has_same_scope && !lists_any_serial(other, serials)).then_some(other)
         })
     }
 
@@ -377,7 +377,7 @@ impl Authorities {
     }
 }
 
-fn names_any(list: &CertRevocationList<'_>, serials: &[Vec<u8>]) -> bool {
+fn lists_any_serial(list: &CertRevocationList<'_>, serials: &[Vec<u8>]) -> bool {
     serials.iter().any(|serial| !matches!(list.find_serial(serial), Ok(None)))
 }
 

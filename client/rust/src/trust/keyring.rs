@@ -174,7 +174,7 @@ impl Keyring {
             {
                 return Err(format!("{name}: {error}"));
             }
-            contents.set_bad_lists_aside(&Files::new());
+            contents.mark_bad_lists_unreadable(&Files::new());
             Ok(Loaded {
                 checked_at: Instant::now(),
                 is_reloading: false,
@@ -279,7 +279,7 @@ impl Keyring {
             unreadable: BTreeMap::from([(self.0.folder.display().to_string(), error)]),
         });
         contents.files.extend(pinned.clone());
-        contents.set_bad_lists_aside(&previous);
+        contents.mark_bad_lists_unreadable(&previous);
 
         // An unreadable file keeps its last content.
         for name in contents.unreadable.keys() {
@@ -331,7 +331,7 @@ struct FolderContents {
 
 impl FolderContents {
     /// Counts a list that cannot be used as unreadable, so that it does not keep the other files from taking effect.
-    fn set_bad_lists_aside(&mut self, checked: &Files) {
+    fn mark_bad_lists_unreadable(&mut self, checked: &Files) {
         self.files.retain(|name, bytes| {
             let is_new_list = name.ends_with(".crl") && checked.get(name) != Some(bytes);
             let problem = if is_new_list { lists_in(bytes).err() } else { None };

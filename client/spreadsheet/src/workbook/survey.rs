@@ -20,7 +20,7 @@ const MAX_SHARED_STRING_BYTES: u64 = 256 << 20;
 /// The most XML of any other part.
 const MAX_PART_BYTES: u64 = 8 << 30;
 /// The most shared strings, formulas and merged cells, each of which may take memory.
-const MAX_LISTED: u64 = 10_000_000;
+const MAX_XLSX_ITEMS: u64 = 10_000_000;
 /// The longest text in XML. A spreadsheet allows 32,767 characters in a cell.
 const MAX_TEXT_BYTES: u64 = 1 << 20;
 /// The type of the record that has a number format in xls.
@@ -37,7 +37,7 @@ pub enum Format {
 
 /// The number formats of an xls or ods file. Which cells use them is unknown.
 #[derive(Clone, Copy, Default)]
-pub struct UnseenFormats {
+pub struct DeclaredFormats {
     pub has_zeros: bool,
     pub has_unit: bool,
 }
@@ -45,7 +45,7 @@ pub struct UnseenFormats {
 #[derive(Default)]
 pub struct Survey {
     pub format: Format,
-    pub unseen_formats: UnseenFormats,
+    pub unseen_formats: DeclaredFormats,
     /// True if the file asks for its formulas to be calculated on opening. Their stored results are then 0.
     pub is_uncalculated: bool,
     pub formulas: u64,
@@ -84,18 +84,18 @@ impl Survey {
             if ["content.xml", "styles.xml"].contains(&name.as_str()) {
                 check_loaded_size(input)?;
                 survey.format = Format::Ods;
-                let mut cells = OdsCells::default();
+                let mut cells = OdsCellCounter::default();
                 for_each_event(part, |event| cells.add(event, &mut survey.unseen_formats))?;
             } else if name.ends_with("workbook.bin") {
                 survey.format = Format::Xlsb;
             } else if name.starts_with("xl") && (name.ends_with(".xml") || name.ends_with(".rels")) {
-                for_each_event(part, |event| survey.add_xlsx(event))?;
+                for_each_event(part, |event| survey.count_xlsx_event(event))?;
             }
         }
         Ok(survey)
     }
 
-    fn add_xlsx(&mut self, event: &Event<'_>) -> Result<(), String> {
+    fn count_xlsx_event(&mut self, event: &Event<'_>) -> Result<(), String> {
         let Event::Start(tag) = event else { return Ok(()) };
         match tag.local_name().as_ref() {
             "f" => self.formulas += 1,
@@ -106,7 +106,7 @@ impl Survey {
             }
             _ => {}
         }
-        if self.formulas.max(self.merges).max(self.shared_strings) > MAX_LISTED {
+        if self.formulas.max(self.merges).max(self.shared_strings) > MAX_XLSX_ITEMS {
             Err(too_large())
         } else {
             Ok(())
@@ -116,7 +116,7 @@ impl Survey {
 
 /// Counts the cells of an ods file, in which an attribute repeats a cell or a row any number of times.
 #[derive(Default)]
-struct OdsCells {
+struct OdsCellCounter {
     /// The number of cells in earlier sheets, and the bytes of text in all sheets so far.
     cells: u64,
     text_bytes: u64,
@@ -131,8 +131,8 @@ struct OdsCells {
     copies: u64,
 }
 
-impl OdsCells {
-    fn add(&mut self, event: &Event<'_>, formats: &mut UnseenFormats) -> Result<(), String> {
+impl OdsCellCounter {
+    fn add(&mut self, event: &Event<'_>, formats: &mut DeclaredFormats) -> Result<(), String> {
         let mut text_bytes = 0;
         match event {
             Event::Start(tag) => {
@@ -140,7 +140,11 @@ impl OdsCells {
                 match tag.name().as_ref() {
                     "table:table" => {
                         let cells = self.cells + self.height * self.width;
-                        *self = OdsCells { cells, text_bytes: self.text_bytes, ..OdsCells::default() };
+                        *self = OdsCellCounter {
+                            cells,
+                            text_bytes: self.text_bytes,
+                            ..OdsCellCounter::default()
+                        };
                     }
                     "table:table-row" => {
                         self.row_copies = number("table:number-rows-repeated");

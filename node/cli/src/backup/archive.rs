@@ -34,7 +34,7 @@ pub(crate) async fn fill_gaps(nodes: &Nodes, out: &Path, cluster: &str) -> Resul
         if head.from > next {
             let last = head.from - 1;
             let fetch = async |node: &Connection| {
-                archive(node, info_of(node, Some(cluster)).await?, out, next..=last).await
+                archive(node, checked_server_info(node, Some(cluster)).await?, out, next..=last).await
             };
             match try_each_node(nodes, fetch).await {
                 Err(Error::LogCompacted(_)) => {
@@ -53,7 +53,10 @@ pub(crate) async fn fill_gaps(nodes: &Nodes, out: &Path, cluster: &str) -> Resul
 }
 
 /// Fetches a node's server info, and fails if it is not in the `expected` cluster.
-async fn info_of(node: &Connection, expected: Option<&str>) -> Result<v1::ServerInfoResponse, Error> {
+async fn checked_server_info(
+    node: &Connection,
+    expected: Option<&str>,
+) -> Result<v1::ServerInfoResponse, Error> {
     let info = node.server_info("backup log").await.map_err(Error::Node)?;
     if expected.is_some_and(|cluster| cluster != info.cluster) {
         let message = tr!("the addresses lead to more than one cluster");
@@ -67,10 +70,11 @@ async fn info_of(node: &Connection, expected: Option<&str>) -> Result<v1::Server
 /// Archives the log entries that the folder lacks. Returns the leader's log index from before the fetch.
 pub(crate) async fn fetch(nodes: &Nodes, out: &Path, expected: Option<&str>) -> Result<u64, Error> {
     let mut gap = None;
-    let mut result = try_each_node(nodes, async |node| log_from(node, expected, out, &mut gap).await).await;
+    let mut result =
+        try_each_node(nodes, async |node| archive_new_entries(node, expected, out, &mut gap).await).await;
     if let (Err(_), Some(Gap { cluster, from, until })) = (&result, gap) {
         let after_gap = async |node: &Connection| {
-            archive(node, info_of(node, Some(&cluster)).await?, out, until + 1..=u64::MAX).await
+            archive(node, checked_server_info(node, Some(&cluster)).await?, out, until + 1..=u64::MAX).await
         };
         result = try_each_node(nodes, after_gap).await;
         // Once this archive exists, later runs start after the gap.
@@ -101,13 +105,13 @@ struct Gap {
 /// Archives the log entries of one node that the folder does not have. Returns none if there are none.
 ///
 /// Sets `gap` if the node has compacted those entries, and the folder has a newer backup.
-async fn log_from(
+async fn archive_new_entries(
     node: &Connection,
     expected: Option<&str>,
     out: &Path,
     gap: &mut Option<Gap>,
 ) -> Result<Option<(PathBuf, ArchiveHead)>, Error> {
-    let info = info_of(node, expected).await?;
+    let info = checked_server_info(node, expected).await?;
     let folder = BackupFolder::list(out)?;
     let cluster = info.cluster.clone();
     check_same_history(node, &folder, &cluster).await?;

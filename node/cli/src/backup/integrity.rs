@@ -54,7 +54,7 @@ impl NamedFile {
         self.extension.starts_with(ARCHIVE_EXTENSION)
     }
 
-    pub(crate) fn is_set_aside(&self) -> bool {
+    pub(crate) fn is_quarantined(&self) -> bool {
         self.extension.ends_with(".damaged")
     }
 }
@@ -84,7 +84,7 @@ fn unusable_files(path: &Path, read: &BackupFolder) -> Result<Vec<NamedFile>, Cl
     let backups = read.backups.iter().map(|(path, _)| path);
     let usable: BTreeSet<&PathBuf> = backups.chain(read.archives.iter().map(|(path, _)| path)).collect();
     let mut files = named_files(path)?;
-    files.retain(|file| !file.is_set_aside() && !usable.contains(&file.path));
+    files.retain(|file| !file.is_quarantined() && !usable.contains(&file.path));
     Ok(files)
 }
 
@@ -131,7 +131,7 @@ fn read_record(path: &Path) -> Record {
 
 /// Verifies the files needed to restore the latest state, except those in `just_read`, which are known to be
 /// intact. Returns the log index that the intact files reach, or none if there is no intact backup.
-pub(crate) fn check_newest(
+pub(crate) fn verify_latest_files(
     out: &Path,
     cluster: &str,
     just_read: &[PathBuf],
@@ -144,7 +144,7 @@ pub(crate) fn check_newest(
         let mut folder = BackupFolder::list(out).map_err(from_fault)?;
         folder.backups.retain(|(_, head)| head.cluster == cluster);
         if !folder.damaged.is_empty() {
-            set_aside_unlisted(out, cluster, &folder)?;
+            quarantine_unusable(out, cluster, &folder)?;
         }
         let Some(plan) = folder.plan_restore(None) else { return Ok(None) };
         let base = folder.backups.iter().filter(|(_, head)| head.is_base_of(&plan.backup));
@@ -161,7 +161,7 @@ pub(crate) fn check_newest(
             {
                 continue;
             }
-            if !just_read.contains(path) && !keep_if_intact(path)? {
+            if !just_read.contains(path) && !verify_or_quarantine(path)? {
                 continue 'plan;
             }
             record.insert(name, seen);
@@ -181,26 +181,26 @@ pub(crate) fn check_newest(
 }
 
 /// Quarantines backups with damaged headers, and differential backups whose full backup is lost.
-fn set_aside_unlisted(out: &Path, cluster: &str, folder: &BackupFolder) -> Result<(), CliError> {
+fn quarantine_unusable(out: &Path, cluster: &str, folder: &BackupFolder) -> Result<(), CliError> {
     let mut files = named_files(out)?;
-    files.retain(|file| file.cluster == cluster && !file.is_archive() && !file.is_set_aside());
+    files.retain(|file| file.cluster == cluster && !file.is_archive() && !file.is_quarantined());
     files.retain(|file| folder.backups.iter().all(|(path, _)| *path != file.path));
-    files.iter().try_for_each(|file| keep_if_intact(&file.path).map(drop))
+    files.iter().try_for_each(|file| verify_or_quarantine(&file.path).map(drop))
 }
 
 /// Verifies the files from before a log index.
-pub(crate) fn check_older(out: &Path, cluster: &str, before: u64) -> Result<(), CliError> {
+pub(crate) fn verify_older_files(out: &Path, cluster: &str, before: u64) -> Result<(), CliError> {
     for file in named_files(out)? {
         let is_older = file.index < before || file.index == before && file.is_archive();
-        if file.cluster == cluster && is_older && !file.is_set_aside() {
-            keep_if_intact(&file.path)?;
+        if file.cluster == cluster && is_older && !file.is_quarantined() {
+            verify_or_quarantine(&file.path)?;
         }
     }
     Ok(())
 }
 
 /// Verifies a whole file. If it is damaged, quarantines it and returns false.
-pub(crate) fn keep_if_intact(path: &Path) -> Result<bool, CliError> {
+pub(crate) fn verify_or_quarantine(path: &Path) -> Result<bool, CliError> {
     let read = if is_archive(path) { verify_archive(path) } else { backup::verify_backup(path).map(drop) };
     match read {
         Err(damage @ Fault::Corrupt { .. }) => quarantine(path, &from_fault(damage)).map(|()| false),

@@ -42,11 +42,11 @@ pub(crate) async fn try_each_node<T>(
     for address in &addresses {
         let attempt = async {
             let is_last = addresses.last() == Some(address);
-            let address = node.address_like_own(address);
+            let address = node.with_same_scheme(address);
             let connection = connect_to_node(&address, node.keyring.as_ref(), &Purpose::Operate)
                 .await
                 .map_err(Error::Node)?;
-            let freshness = match check_fresh(&status) {
+            let freshness = match leader_applied_index(&status) {
                 Ok(index) if is_last => wait_for_index(&connection, index).await,
                 Ok(index) => Ok(wait_for_index(&connection, index).await?),
                 Err(error) => Err(error),
@@ -139,11 +139,11 @@ fn addresses_by_preference(
 async fn connect_to_fresh_node(nodes: &Nodes) -> Result<(Connection, v1::StatusResponse), Error> {
     let first = connect(nodes, Purpose::Operate).await?;
     let status = first.status().await?;
-    if check_fresh(&status).is_err() {
+    if leader_applied_index(&status).is_err() {
         for address in nodes.addresses.iter().filter(|address| **address != first.address) {
             if let Ok(other) = connect_to_node(address, first.keyring.as_ref(), &Purpose::Operate).await
                 && let Ok(status) = other.status().await
-                && check_fresh(&status).is_ok()
+                && leader_applied_index(&status).is_ok()
             {
                 return Ok((other, status));
             }
@@ -153,7 +153,7 @@ async fn connect_to_fresh_node(nodes: &Nodes) -> Result<(Connection, v1::StatusR
 }
 
 /// The last index that the leader has applied. Fails unless the nodes in this list have a leader and a quorum.
-fn check_fresh(status: &v1::StatusResponse) -> Result<u64, Error> {
+fn leader_applied_index(status: &v1::StatusResponse) -> Result<u64, Error> {
     let has_quorum = status.margin.is_some_and(|margin| margin.spare >= 0);
     let leaders = status.nodes.iter().filter(|node| has_quorum && node.role() == Role::Leader);
     if let Some(index) = leaders.map(|leader| leader.applied_index).max() {

@@ -2,7 +2,7 @@
 
 use crate::backup::SCRATCH_NAME;
 use crate::backup::folder::LockedFile;
-use crate::backup::integrity::{keep_if_intact, named_files};
+use crate::backup::integrity::{named_files, verify_or_quarantine};
 use crate::fault::from_fault;
 use crate::show;
 use ledger::Stamp;
@@ -27,7 +27,7 @@ pub(crate) struct Retention {
 }
 
 /// Deletes the temporary files that killed runs have left.
-pub(crate) fn remove_remains(out: &Path) {
+pub(crate) fn remove_leftovers(out: &Path) {
     crate::temp_dir::remove_abandoned(SCRATCH_NAME, out);
     for part in ["backup.part", "log.part"].map(|name| out.join(name)) {
         if part.exists() {
@@ -51,12 +51,12 @@ pub(crate) fn prune(out: &Path, retention: &Retention) -> Result<(), CliError> {
             folder.outdated(cluster, *keep_from).into_iter().map(PathBuf::from).collect();
         for file in named_files(out)? {
             if former.contains(&&file.cluster)
-                || file.cluster == *cluster && file.is_set_aside() && file.index <= oldest.index
+                || file.cluster == *cluster && file.is_quarantined() && file.index <= oldest.index
             {
                 outdated.push(file.path);
             }
         }
-        if outdated.is_empty() || keep_if_intact(path)? {
+        if outdated.is_empty() || verify_or_quarantine(path)? {
             return outdated.iter().try_for_each(|path| {
                 std::fs::remove_file(path).map_err(|error| io_error("write", path, &error))
             });
@@ -65,7 +65,7 @@ pub(crate) fn prune(out: &Path, retention: &Retention) -> Result<(), CliError> {
 }
 
 /// Prints the kept full backups. Warns if a missing test restore prevents pruning.
-pub(crate) fn explain_kept(out: &Path, retention: &Retention) -> Result<(), CliError> {
+pub(crate) fn report_retention(out: &Path, retention: &Retention) -> Result<(), CliError> {
     let folder = BackupFolder::list(out).map_err(from_fault)?;
     let is_full = |head: &&BackupHead| head.cluster == retention.cluster && head.base.is_none();
     let full: Vec<&BackupHead> = folder.backups.iter().map(|(_, head)| head).filter(is_full).collect();

@@ -76,7 +76,7 @@ pub(crate) async fn store(nodes: &Nodes, out: &Path, changes: bool) -> Result<Sa
             let cluster = node.server_info("backup").await.map_err(Error::Node)?.cluster;
             check_same_history(node, &BackupFolder::list(out)?, &cluster).await?;
         }
-        let base = if changes { newest_whole_backup(node, out).await? } else { None };
+        let base = if changes { newest_full_backup(node, out).await? } else { None };
         match base {
             Some((base, index)) => save_changes(node, &target, &base, index).await,
             None => save_from(node, &target, None).await,
@@ -94,7 +94,7 @@ pub(crate) async fn store(nodes: &Nodes, out: &Path, changes: bool) -> Result<Sa
 }
 
 /// The file and the log index of the newest full backup of a node's cluster in a folder.
-async fn newest_whole_backup(node: &Connection, folder: &Path) -> Result<Option<(PathBuf, u64)>, Error> {
+async fn newest_full_backup(node: &Connection, folder: &Path) -> Result<Option<(PathBuf, u64)>, Error> {
     let cluster = node.server_info("backup").await.map_err(Error::Node)?.cluster;
     let mut backups = BackupFolder::list(folder)?.backups.into_iter();
     let newest = backups.rfind(|(_, head)| head.cluster == cluster && head.base.is_none());

@@ -6,11 +6,11 @@
 
 use crate::backup::folder::check_exists;
 use crate::backup::nodes::try_each_node;
-use crate::backup::prune::{Retention, explain_kept, prune, remove_remains};
+use crate::backup::prune::{Retention, prune, remove_leftovers, report_retention};
 use crate::backup::replaced::{schedule_path, successor};
 use crate::backup::save;
 use crate::backup::schedule::{DAY_MS, Folder, Schedule, Step};
-use crate::backup::tested::Tested;
+use crate::backup::tested::TestRestoreStatus;
 use crate::backup::{Error, archive, blocking, integrity};
 use crate::connect::{Connection, Nodes, connect};
 use crate::show;
@@ -57,7 +57,7 @@ struct Service<'a> {
 pub(crate) async fn run(args: &RunArgs) -> Result<(), Error> {
     let RunArgs { nodes, out, .. } = args;
     check_exists(out)?;
-    remove_remains(out);
+    remove_leftovers(out);
     let _lock = PartialFile::create(out.join("run.lock"))?;
     let node = connect(nodes, Purpose::Operate).await?;
     warn_of_expiry(&node);
@@ -155,11 +155,11 @@ impl Service<'_> {
             cluster: self.cluster.clone(),
             ledger: self.ledger.clone(),
             keep_from: Stamp(now.saturating_sub(u64::from(self.args.keep) * DAY_MS)),
-            tested: Tested::read(&self.args.out, &self.cluster).passed,
+            tested: TestRestoreStatus::read(&self.args.out, &self.cluster).passed,
         };
         let out = self.args.out.clone();
         self.while_archiving(blocking(move || {
-            prune(&out, &retention).and_then(|()| explain_kept(&out, &retention))
+            prune(&out, &retention).and_then(|()| report_retention(&out, &retention))
         }))
         .await
     }
@@ -183,13 +183,13 @@ impl Service<'_> {
     async fn check(&self, just_read: Vec<PathBuf>) -> Result<Option<u64>, Error> {
         let out = self.args.out.clone();
         let cluster = self.cluster.clone();
-        blocking(move || integrity::check_newest(&out, &cluster, &just_read)).await
+        blocking(move || integrity::verify_latest_files(&out, &cluster, &just_read)).await
     }
 
     async fn check_older_files(&self, before: u64) -> Result<(), Error> {
         let out = self.args.out.clone();
         let cluster = self.cluster.clone();
-        self.while_archiving(blocking(move || integrity::check_older(&out, &cluster, before))).await
+        self.while_archiving(blocking(move || integrity::verify_older_files(&out, &cluster, before))).await
     }
 
     async fn confirm(&self) -> Result<(), Error> {
@@ -198,7 +198,8 @@ impl Service<'_> {
             .iter()
             .map(|(_, head)| head)
             .filter(|head| head.cluster == self.cluster && head.base.is_none());
-        let is_test_overdue = Tested::read(&self.args.out, &self.cluster).is_overdue(full, self.now);
+        let is_test_overdue =
+            TestRestoreStatus::read(&self.args.out, &self.cluster).is_overdue(full, self.now);
         if is_test_overdue {
             show::warning(tr!(
                 "the last full backup has not passed a test restore: journalctl -u gongji-backup-test"

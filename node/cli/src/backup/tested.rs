@@ -2,7 +2,7 @@
 //! separate job, and passes its result to the backup service in a file.
 
 use crate::backup::folder::check_exists;
-use crate::backup::integrity::keep_if_intact;
+use crate::backup::integrity::verify_or_quarantine;
 use crate::backup::replaced::schedule_path;
 use crate::backup::schedule::{DAY_MS, Schedule};
 use crate::backup::verify::test_restore;
@@ -20,22 +20,22 @@ const MAX_UNTESTED_MS: u64 = 3 * DAY_MS;
 
 /// The results of a cluster's test restores.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Tested {
+pub(crate) struct TestRestoreStatus {
     /// The log index of the last full backup that has passed.
     pub passed: Option<u64>,
     /// True if a test has failed since.
     has_failed: bool,
 }
 
-impl Tested {
+impl TestRestoreStatus {
     fn path(out: &Path, cluster: &str) -> PathBuf {
         out.join(format!("{cluster}.tested"))
     }
 
     /// Reads the results. A missing or damaged file causes another test, and nothing is pruned until that
     /// test has passed.
-    pub fn read(out: &Path, cluster: &str) -> Tested {
-        let bytes = std::fs::read(Tested::path(out, cluster)).unwrap_or_default();
+    pub fn read(out: &Path, cluster: &str) -> TestRestoreStatus {
+        let bytes = std::fs::read(TestRestoreStatus::path(out, cluster)).unwrap_or_default();
         serde_json::from_slice(&bytes).unwrap_or_default()
     }
 
@@ -61,24 +61,24 @@ pub fn test(out: &Path, scratch: Option<&Path>) -> Result<(), CliError> {
         )
         .next(format!("gongji backup run --out {}", out.display())));
     };
-    let tested = Tested::read(out, &head.cluster);
+    let tested = TestRestoreStatus::read(out, &head.cluster);
     if tested.passed == Some(head.index) {
         show::line(tr!("{} has passed its test restore before", path.display()));
         return Ok(());
     }
 
-    let file = Tested::path(out, &head.cluster);
+    let file = TestRestoreStatus::path(out, &head.cluster);
     let plan = RestorePlan { path, until: head.index, backup: head, archives: Vec::new() };
     let result = test_restore(&plan, scratch);
     let tested = match result {
-        Ok(()) => Tested { passed: Some(plan.until), has_failed: false },
-        Err(_) => Tested { has_failed: true, ..tested },
+        Ok(()) => TestRestoreStatus { passed: Some(plan.until), has_failed: false },
+        Err(_) => TestRestoreStatus { has_failed: true, ..tested },
     };
     let written =
         program::files::replace(&file, &serde_json::to_string(&tested).expect("it has only numbers"));
     // Quarantine a damaged backup here, so that the service replaces it. The service does not reread a file
     // whose size and time are unchanged.
-    let checked = if result.is_err() { keep_if_intact(&plan.path).map(drop) } else { Ok(()) };
+    let checked = if result.is_err() { verify_or_quarantine(&plan.path).map(drop) } else { Ok(()) };
     result.and(written).and(checked)
 }
 
@@ -94,7 +94,7 @@ mod tests {
             ..Default::default()
         });
         let is_overdue = |passed, has_failed, day: u64| {
-            Tested { passed, has_failed }.is_overdue(backups.iter(), day * DAY_MS)
+            TestRestoreStatus { passed, has_failed }.is_overdue(backups.iter(), day * DAY_MS)
         };
         assert_eq!([is_overdue(None, false, 3), is_overdue(None, false, 4)], [false, true]);
         assert_eq!([is_overdue(Some(10), false, 10), is_overdue(Some(10), false, 11)], [false, true]);

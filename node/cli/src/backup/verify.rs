@@ -34,7 +34,7 @@ pub fn verify(choice: &Choice, scratch: Option<&Path>) -> Result<(), CliError> {
     let folder = choice.read_folders()?;
     choice.check_newest_cluster(&folder)?;
     if folder.backups.is_empty() || choice.cluster.is_some() {
-        name_unchecked(&folder, &[verify(choice)?]);
+        print_unchecked(&folder, &[verify(choice)?]);
         return check_heads(&choice.from, &folder, choice.cluster.as_deref());
     }
 
@@ -53,7 +53,7 @@ pub fn verify(choice: &Choice, scratch: Option<&Path>) -> Result<(), CliError> {
             })
         })?);
     }
-    name_unchecked(&folder, &checked);
+    print_unchecked(&folder, &checked);
     check_heads(&choice.from, &folder, None)
 }
 
@@ -105,7 +105,7 @@ fn check_room(plan: &RestorePlan, scratch: &Path) -> Result<(), CliError> {
 }
 
 /// Prints the backups of a folder that these plans have not read.
-fn name_unchecked(folder: &BackupFolder, checked: &[RestorePlan]) {
+fn print_unchecked(folder: &BackupFolder, checked: &[RestorePlan]) {
     for newest in folder.newest_backups() {
         let Some(plan) = checked.iter().find(|plan| plan.backup.cluster == newest.cluster) else {
             show::line(tr!("not checked: cluster {cluster}, which --cluster chooses", newest.cluster));

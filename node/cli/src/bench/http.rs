@@ -13,7 +13,7 @@ use tonic::transport::Channel;
 
 /// Sends a transaction once. Without a decision, the outcome is unknown.
 pub async fn submit(channel: Channel, request_id: RequestId, transaction: &v1::Transaction) -> Outcome {
-    let body = JsonCodec::of("Transaction").write_short(transaction).to_string();
+    let body = JsonCodec::of("Transaction").write_compact(transaction).to_string();
     let decided = post(channel, body).await.and_then(|answer| read(request_id, &answer["result"]));
     decided.unwrap_or(Outcome::Unknown(request_id))
 }

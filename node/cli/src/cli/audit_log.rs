@@ -30,7 +30,7 @@ pub fn run(args: &AuditLogArgs) -> Result<Exit, CliError> {
 
     let stored = audit_log::end_files(data_dir).map_err(from_fault)?;
     for path in stored.iter().chain(&args.ends) {
-        check_end(data_dir, path, keys.as_deref())?;
+        verify_signed_end(data_dir, path, keys.as_deref())?;
     }
     if !stored.contains(&audit_log::latest_end_file(data_dir)) {
         let message = tr!("the audit log has no signed end, so it may have been written anew or cut off");
@@ -45,7 +45,7 @@ pub fn run(args: &AuditLogArgs) -> Result<Exit, CliError> {
 
 /// Verifies the node's signature in a signed-end file, and that the audit log still has the signed line.
 /// Without `published` keys, uses the key in the data directory.
-fn check_end(data_dir: &Path, path: &Path, published: Option<&[WitnessKey]>) -> Result<(), CliError> {
+fn verify_signed_end(data_dir: &Path, path: &Path, published: Option<&[WitnessKey]>) -> Result<(), CliError> {
     let file = path.display();
     let end = SignedEnd::parse(&read(path)?);
     let end = end.ok_or_else(|| differs(tr!("{file} is not the signed end of an audit log", file)))?;

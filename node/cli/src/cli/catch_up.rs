@@ -65,7 +65,7 @@ pub async fn run(args: CatchUpArgs) -> Result<Exit, CliError> {
     }
 
     for name in &args.done {
-        give_word(&client, &scope, &restore, &checklist, name).await?;
+        mark_step_done(&client, &scope, &restore, &checklist, name).await?;
     }
     let (_, mut checklist) = read(&client, province).await?;
     let is_book_next = checklist.has_bills && checklist.programs.iter().all(|program| program.has_repeated);
@@ -115,7 +115,7 @@ fn ensure_done(outcome: Outcome) -> Result<(), CliError> {
 }
 
 /// Handles `--done` for the platform's bills or a program.
-async fn give_word(
+async fn mark_step_done(
     client: &Client,
     scope: &Scope,
     restore: &Restore,

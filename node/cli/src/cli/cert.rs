@@ -2,12 +2,12 @@
 
 mod batch;
 
-use crate::cli_error::{CliError, Exit, from_issue};
-use crate::connect::unusable_certificates;
+use crate::cli_error::{CliError, Exit, from_issue_error};
+use crate::connect::certificates_error;
 use crate::show;
 use client::Keyring;
 use client::trust::{Job, Name, Office};
-use node::trust::issue::{self, Authority, DAY, from_now};
+use node::trust::issue::{self, Authority, DAY, validity_from_now};
 use program::i18n::relayed::CONNECTION;
 use program::require_owner;
 use rustix::fs::Mode;
@@ -99,9 +99,10 @@ pub fn run(command: CertCommand) -> Result<Exit, CliError> {
         CertCommand::Request { name, out } => request(&name, &out.unwrap_or_else(Keyring::usual_folder))?,
         CertCommand::Sign { request, names, ca, days, hosts } => {
             let authority = open_authority(&ca)?;
-            let key = issue::read_request_key(&request).map_err(from_issue)?;
-            let certificate =
-                authority.issue(&names, &hosts, &key, from_now(days * DAY)).map_err(from_issue)?;
+            let key = issue::read_request_key(&request).map_err(from_issue_error)?;
+            let certificate = authority
+                .issue(&names, &hosts, &key, validity_from_now(days * DAY))
+                .map_err(from_issue_error)?;
             let path = request.with_extension("crt");
             // A certificate is public, and its holder may be another user.
             umask(Mode::WGRP | Mode::WOTH);
@@ -119,14 +120,15 @@ pub fn run(command: CertCommand) -> Result<Exit, CliError> {
         CertCommand::Revoke { name, serial, ca } => revoke(&name, serial.as_deref(), &ca)?,
         CertCommand::Show { folder } => return show_folder(&folder.unwrap_or_else(Keyring::usual_folder)),
         CertCommand::Local { folder, nodes } => {
-            issue::for_this_machine(&folder, &nodes, &[]).map_err(from_issue)?
+            issue::for_this_machine(&folder, &nodes, &[]).map_err(from_issue_error)?
         }
     }
     Ok(Exit::Done)
 }
 
 fn ca(out: &Path, ledger: &str) -> Result<(), CliError> {
-    let authority = Authority::create(out, ledger, from_now(AUTHORITY_DAYS * DAY)).map_err(from_issue)?;
+    let authority =
+        Authority::create(out, ledger, validity_from_now(AUTHORITY_DAYS * DAY)).map_err(from_issue_error)?;
     let folder = out.display();
     show::line(tr!(
         "{folder}/ca.crt is the authority of the ledger {:?}: copy it to every node and client",
@@ -139,7 +141,7 @@ fn ca(out: &Path, ledger: &str) -> Result<(), CliError> {
 
 fn open_authority(folder: &Path) -> Result<Authority, CliError> {
     Authority::open(folder).map_err(|error| {
-        let error = from_issue(error);
+        let error = from_issue_error(error);
         if folder.join("ca.key").exists() {
             return error;
         }
@@ -214,7 +216,7 @@ fn request(name: &Name, folder: &Path) -> Result<(), CliError> {
     let file = file_stem(name);
     let fingerprint = issue::request(folder, &file, name).map_err(|error| {
         let key = folder.join(format!("{file}.key"));
-        let error = from_issue(error);
+        let error = from_issue_error(error);
         let next =
             tr!("to renew, sign {file}.csr again; for a new key, move {} away first", file, key.display());
         if key.exists() { error.next(next) } else { error }
@@ -227,7 +229,7 @@ fn request(name: &Name, folder: &Path) -> Result<(), CliError> {
 }
 
 fn revoke(name: &Name, serial: Option<&str>, ca: &Path) -> Result<(), CliError> {
-    let count = open_authority(ca)?.revoke(name, serial).map_err(from_issue)?;
+    let count = open_authority(ca)?.revoke(name, serial).map_err(from_issue_error)?;
     let folder = ca.display();
     if count == 0 {
         let message = tr!("{} has issued no certificate for {} that is still valid", folder, name);
@@ -245,7 +247,7 @@ fn revoke(name: &Name, serial: Option<&str>, ca: &Path) -> Result<(), CliError> 
 fn show_folder(folder: &Path) -> Result<Exit, CliError> {
     let mut exit = Exit::Done;
     let keyring = Keyring::open(folder)
-        .map_err(|error| CliError { exit: Exit::NotFound.code(), ..unusable_certificates(&error) })?;
+        .map_err(|error| CliError { exit: Exit::NotFound.code(), ..certificates_error(&error) })?;
     let keys = keyring.keys();
     for pair in keys.pairs() {
         let names: Vec<String> = pair.names.iter().map(Name::to_string).collect();

@@ -74,11 +74,11 @@ pub enum ClusterCommand {
         output: Output,
     },
     /// Turns a learner that has caught up into a voter
-    Promote(OneNode),
+    Promote(NodeArgs),
     /// Turns a voter into a learner, which still has the whole ledger
-    Demote(OneNode),
+    Demote(NodeArgs),
     /// Removes a learner from the cluster for good
-    Remove(OneNode),
+    Remove(NodeArgs),
     /// Transfers leadership to another voter, for example before maintenance of the leader's machine
     HandOver {
         #[command(flatten)]
@@ -104,7 +104,7 @@ pub enum ClusterCommand {
 }
 
 #[derive(Debug, clap::Args)]
-pub struct OneNode {
+pub struct NodeArgs {
     #[command(flatten)]
     nodes: Nodes,
     /// The node id
@@ -176,7 +176,7 @@ pub async fn run(command: ClusterCommand) -> Result<Exit, CliError> {
                 ));
             });
         }
-        ClusterCommand::Promote(OneNode { nodes, node, output }) => {
+        ClusterCommand::Promote(NodeArgs { nodes, node, output }) => {
             let reply = Operator::connect(&nodes).await?.promote(node).await?;
             let margin = reply.margin.as_ref().map(status::describe_margin).unwrap_or_default();
             output.print(&reply, || {
@@ -188,7 +188,7 @@ pub async fn run(command: ClusterCommand) -> Result<Exit, CliError> {
                 ));
             });
         }
-        ClusterCommand::Demote(OneNode { nodes, node, output }) => {
+        ClusterCommand::Demote(NodeArgs { nodes, node, output }) => {
             let operator = Operator::connect(&nodes).await?;
             let reply = operator.demote(node).await?;
             let margin = reply.margin.as_ref().map(status::describe_margin).unwrap_or_default();
@@ -204,7 +204,7 @@ pub async fn run(command: ClusterCommand) -> Result<Exit, CliError> {
                 show::next_step(tr!("if it is to leave: gongji cluster remove {} --addr {}", node, address));
             });
         }
-        ClusterCommand::Remove(OneNode { nodes, node, output }) => {
+        ClusterCommand::Remove(NodeArgs { nodes, node, output }) => {
             let reply = Operator::connect(&nodes).await?.remove(node).await?;
             output.print(&reply, || {
                 show::line(tr!("{} has not been a member since index {}", node_label(node), reply.index));
@@ -264,7 +264,7 @@ async fn replace(nodes: &Nodes, lost: u64, member: &Member) -> Result<(), CliErr
         operator.demote(lost).await?;
     }
     if is_member {
-        operator.pass_on_eligibility(lost, new).await?;
+        operator.transfer_eligibility(lost, new).await?;
     }
     // The leader accepts an already removed id, but refuses a mistyped one.
     operator.remove(lost).await?;

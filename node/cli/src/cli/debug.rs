@@ -126,7 +126,7 @@ struct NodeTexts {
 /// Collects the texts of the node at an address.
 async fn collect_from_node(first: &Connection, address: &str) -> Result<NodeTexts, CliError> {
     let node =
-        connect_to_node(&first.address_like_own(address), first.keyring.as_ref(), &Purpose::Operate).await?;
+        connect_to_node(&first.with_same_scheme(address), first.keyring.as_ref(), &Purpose::Operate).await?;
     let own = node.cluster().status(v1::StatusRequest { local: true, ..Default::default() }).await;
     let own = own.map_err(node.call_error("status"))?.into_inner();
     let mut texts = vec![("status.json", format!("{:#}\n", json::with_defaults(&own)))];

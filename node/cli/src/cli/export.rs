@@ -106,7 +106,7 @@ async fn export(args: ExportArgs) -> Result<Exit, CliError> {
     }
     let mut export = ExportWriter::create(&target, args.by, plan.from, plan.until)?;
     let mut watch = start_watch(&args, &node, plan.from)?;
-    let next_arguments = format!("{}{}", target.next_out(), if by_party { " --by party" } else { "" });
+    let next_arguments = format!("{}{}", target.suggested_out(), if by_party { " --by party" } else { "" });
     let bar = show::progress_bar("{wide_bar} {percent}%  {msg}  {eta}");
     bar.set_length(plan.until + 1 - plan.from);
     let copied = tokio::select! {

@@ -9,7 +9,7 @@ mod update;
 use super::interrupted;
 use crate::cli_error::{CliError, Exit};
 use crate::connect::{Nodes, connect};
-use crate::person_key::{self, KeyArgs, OddNumberArgs};
+use crate::person_key::{self, InvalidNumberArgs, KeyArgs};
 use crate::progress::Terminal;
 use crate::remote::scope::ScopeArgs;
 use crate::show::Output;
@@ -121,7 +121,7 @@ pub struct LoadArgs {
     #[command(flatten)]
     key: KeyArgs,
     #[command(flatten)]
-    odd_numbers: OddNumberArgs,
+    odd_numbers: InvalidNumberArgs,
     /// The control total of the rows
     #[arg(long, value_name = "N")]
     count: Option<u64>,
@@ -171,7 +171,7 @@ impl LoadArgs {
             return Err(table.read_error(tr!("it has the headings, but no row below them")));
         }
         table.check_control_totals(self.count, options.sum)?;
-        table.check_not_cut()?;
+        table.check_not_truncated()?;
         if let Some(path) = &options.ids_out {
             load::write_ids::<R>(&table, path, &Terminal)?;
         }

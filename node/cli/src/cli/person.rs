@@ -3,7 +3,7 @@
 
 use crate::cli_error::{CliError, Exit};
 use crate::connect::{Nodes, connect};
-use crate::person_key::{self, OddNumberArgs, read_key, read_new_key};
+use crate::person_key::{self, InvalidNumberArgs, read_key, read_new_key};
 use crate::progress::Terminal;
 use crate::show;
 use anyhow::Result;
@@ -34,7 +34,7 @@ pub enum PersonCommand {
         #[arg(long, value_name = "HEADING")]
         with_column: Vec<String>,
         #[command(flatten)]
-        odd_numbers: OddNumberArgs,
+        odd_numbers: InvalidNumberArgs,
     },
     /// Prints the transactions that give the persons of the standard input their ids under a new key
     ChangeKey {
@@ -81,7 +81,7 @@ pub fn run(command: PersonCommand) -> Result<Exit> {
         PersonCommand::ChangeKey { old, new_key, province, case_number, nodes } => {
             let old = read_key(&old.person_key)?;
             let new = read_new_key(&new_key)?;
-            super::block_on(check_change(&nodes, &old, &new))?;
+            super::block_on(check_key_change(&nodes, &old, &new))?;
             let caller = province.map_or_else(|| json!({"national": {}}), |code| json!({"province": code}));
             // Persons enrolled under an invalid identity number need a new id too. The ledger refuses those
             // it does not know.
@@ -96,7 +96,7 @@ pub fn run(command: PersonCommand) -> Result<Exit> {
 
 /// Fails unless the ledger has recorded both keys. Other parties could not compute ids derived from an
 /// unrecorded key.
-async fn check_change(nodes: &Nodes, old: &PersonKey, new: &PersonKey) -> Result<(), CliError> {
+async fn check_key_change(nodes: &Nodes, old: &PersonKey, new: &PersonKey) -> Result<(), CliError> {
     connect(nodes, Purpose::Read).await?;
     let client = nodes.client()?;
     person_key::check(old, &client).await?;

@@ -27,7 +27,7 @@ const PAGE_ROWS: u32 = 1_000;
 
 /// Arguments of `query`.
 #[derive(Debug, clap::Args)]
-#[command(mut_subcommands(in_order))]
+#[command(mut_subcommands(order_by_examples))]
 pub struct QueryArgs {
     #[command(subcommand)]
     what: What,
@@ -43,7 +43,7 @@ pub struct QueryArgs {
 }
 
 /// Orders a subcommand in the help by the position of its first example in `examples.txt`.
-fn in_order(command: clap::Command) -> clap::Command {
+fn order_by_examples(command: clap::Command) -> clap::Command {
     let is_example = |line: &str| line.split(' ').skip(1).take(2).eq(["query", command.get_name()]);
     let position = include_str!("examples.txt").lines().position(is_example);
     command.display_order(position.unwrap_or(usize::MAX))
@@ -645,7 +645,7 @@ fn record(response: Value, name: &str) -> QueryResult {
             relation["money"] = response["money"].clone();
             show::record(&relation)
         }
-        _ => show::record(&payment::without_hidden_sums(found.clone())),
+        _ => show::record(&payment::without_redacted_fields(found.clone())),
     };
     QueryResult { response, text }
 }

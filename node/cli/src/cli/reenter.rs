@@ -7,7 +7,7 @@ use crate::cli_error::{CliError, Exit};
 use crate::connect::{Nodes, connect};
 use crate::person_key::read_key;
 use crate::show::{self, Output};
-use checks::{check_age, check_flags, check_kept_bills, check_key, never_restored, reported_too_early};
+use checks::{check_age, check_flags, check_key, check_surviving_bills, never_restored, reported_too_early};
 use client::trust::Purpose;
 use client::{KeyStatus, Reason};
 use file::TillFile;
@@ -76,7 +76,7 @@ pub async fn run(args: ReenterArgs) -> Result<Exit, CliError> {
         }
         check_flags(&awaited, &rows)?;
         let comparison = reenter(&client, rows.clone(), args.lost_after, true).await.map_err(explain)?;
-        check_kept_bills(&comparison, args.no_family_aid)?;
+        check_surviving_bills(&comparison, args.no_family_aid)?;
         if has_reported && comparison.differences.iter().any(|bill| bill.is_unguarded && bill.doubt.is_none())
         {
             return Err(reported_too_early(&province));
@@ -205,7 +205,7 @@ fn print_json(report: &Report) {
 }
 
 /// Says what people must do about a bill.
-fn duty(difference: &Difference, is_dry_run: bool) -> String {
+fn required_action(difference: &Difference, is_dry_run: bool) -> String {
     let &Difference { till, ledger, reason, is_refunded, doubt, .. } = difference;
     let amount = yuan::text(i128::from(till - ledger).abs());
     if let Some(doubt) = doubt {
@@ -247,7 +247,7 @@ fn print(report: &Report, rows_with_aid: usize, catching_up: Option<&str>, is_dr
     for difference in &report.differences {
         let Difference { institution, setl_id, ledger, reason, paid_as, hold, .. } = difference;
         let reason = reason.map(|reason| format!(" ({})", reason.as_str_name())).unwrap_or_default();
-        show::line(format!("{institution} {setl_id}: {}{reason}", duty(difference, is_dry_run)));
+        show::line(format!("{institution} {setl_id}: {}{reason}", required_action(difference, is_dry_run)));
         if difference.doubt == Some(Doubt::RowsDiffer) && *ledger > 0 {
             let [till, ledger] = [difference.till, *ledger].map(|fen| yuan::text(i128::from(fen)));
             let text = tr!(

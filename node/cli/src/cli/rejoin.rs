@@ -61,7 +61,7 @@ pub async fn run(args: RejoinArgs) -> Result<Exit, CliError> {
                 cluster
             )));
         }
-        check_stopped(&former, &cluster, &founder).await?;
+        check_old_cluster_stopped(&former, &cluster, &founder).await?;
         aside = Some(former.set_aside().map_err(from_fault)?);
     }
     let cluster = node::wire::cluster_from_proto("cluster", &info.cluster);
@@ -82,10 +82,14 @@ pub async fn run(args: RejoinArgs) -> Result<Exit, CliError> {
 }
 
 /// Fails while most other members of the node's cluster still run. The restored cluster may then be a rehearsal.
-async fn check_stopped(former: &FormerDirectory, cluster: &str, like: &Connection) -> Result<(), CliError> {
+async fn check_old_cluster_stopped(
+    former: &FormerDirectory,
+    cluster: &str,
+    like: &Connection,
+) -> Result<(), CliError> {
     let members = former.members();
     let runs = async |member: &Member| {
-        let address = like.address_like_own(&member.api);
+        let address = like.with_same_scheme(&member.api);
         let node = connect_to_node(&address, like.keyring.as_ref(), &Purpose::Operate).await.ok()?;
         (node.server_info("rejoin").await.ok()?.cluster == cluster).then_some(address)
     };

@@ -102,7 +102,7 @@ pub fn recover(args: &Recover) -> Result<Exit, CliError> {
     let (remains, new_cluster) =
         node::offline::backup::recover(&args.from, &founder, args.before_entry, !args.accept_loss)
             .map_err(from_fault)?;
-    show::line(describe_remains(&remains, args));
+    show::line(describe_recovery(&remains, args));
     let Some(new_cluster) = new_cluster else {
         let message = tr!("nothing was done: the loss was not accepted");
         let better = match args.before_entry {
@@ -127,7 +127,7 @@ pub fn recover(args: &Recover) -> Result<Exit, CliError> {
 }
 
 /// Describes the surviving data, and what may be missing.
-fn describe_remains(remains: &RecoveryReport, args: &Recover) -> String {
+fn describe_recovery(remains: &RecoveryReport, args: &Recover) -> String {
     let RecoveryReport { node, cluster, last, time, committed, truncated, history_gaps } = remains;
     let time = time.map(|time| tr!(", of {}", format_stamp(time))).unwrap_or_default();
     let index = last.index;

@@ -114,7 +114,7 @@ pub async fn run(args: SendArgs) -> Result<Exit, CliError> {
             if args.output == Output::Table {
                 show::line(answer::done(&success, &caller, args.forecast));
             }
-            if success.events.iter().any(finds_no_original) {
+            if success.events.iter().any(is_original_missing) {
                 let text = tr!(
                     "nothing was undone: {caller} has sent no request with that id. If another office has, give --caller",
                     caller
@@ -147,14 +147,14 @@ pub async fn run(args: SendArgs) -> Result<Exit, CliError> {
     }
 }
 
-fn finds_no_original(event: &proto::v1::Event) -> bool {
+fn is_original_missing(event: &proto::v1::Event) -> bool {
     use proto::v1::{Original, event::Kind};
     matches!(&event.kind, Some(Kind::Reversed(reversed)) if reversed.found() == Original::NotArrived)
 }
 
 /// Replaces each field value "now" with the cluster's time.
 async fn resolve_now(call: &mut Call, nodes: &Nodes) -> Result<Option<EffectiveTime>, CliError> {
-    let fields = call.fields_for_now();
+    let fields = call.fields_set_to_now();
     if fields.is_empty() {
         return Ok(None);
     }

@@ -7,7 +7,7 @@ use super::executor::block_on_node;
 use crate::cli_error::{CliError, Exit, from_fault};
 use crate::config::keys::{KEYS, Key};
 use crate::config::{Config, Misspelling, Origins, misspelt_variables, render};
-use crate::connect::unusable_certificates;
+use crate::connect::certificates_error;
 use crate::log_filter;
 use crate::show;
 use anyhow::Result;
@@ -194,15 +194,15 @@ pub fn settings(config: &Config) -> Result<Settings, CliError> {
             keep_entries: config.count("raft.keep_entries"),
         },
         log: node::raft::log::LogSettings {
-            cache_bytes: addressable(config.size("raft.log_cache")),
-            chunk_bytes: addressable(config.size("raft.log_chunk")),
+            cache_bytes: saturating_usize(config.size("raft.log_cache")),
+            chunk_bytes: saturating_usize(config.size("raft.log_chunk")),
         },
         state: node::state::StateSettings {
             store_cache_bytes: config.size("state.store_cache"),
-            memory_bytes: config.optional_size("state.memory").map(addressable),
+            memory_bytes: config.optional_size("state.memory").map(saturating_usize),
             checkpoint_transactions: staggered(config.count("state.checkpoint_transactions"), node),
             journal_keep_bytes: config.optional_size("state.journal_keep"),
-            snapshots_kept: addressable(config.count("state.snapshots_kept")),
+            snapshots_kept: saturating_usize(config.count("state.snapshots_kept")),
             scrub_interval: config.duration("state.scrub"),
             ..node::state::StateSettings::default()
         },
@@ -225,7 +225,7 @@ fn keyring(config: &Config) -> Result<Keyring, CliError> {
         if reads.filter_map(Result::err).any(|error| node::host::is_disk_error(&error)) {
             return CliError::new(Exit::InputOutput, cause.to_string());
         }
-        let error = unusable_certificates(&cause).because(tr!(
+        let error = certificates_error(&cause).because(tr!(
             "every connection needs certificates, so that only members of the ledger can connect"
         ));
         if folder.join("node.crt").exists() {
@@ -237,7 +237,7 @@ fn keyring(config: &Config) -> Result<Keyring, CliError> {
 }
 
 /// Converts a size or a count to `usize`, and saturates if this machine cannot address so much.
-fn addressable(number: u64) -> usize {
+fn saturating_usize(number: u64) -> usize {
     usize::try_from(number).unwrap_or(usize::MAX)
 }
 
@@ -269,7 +269,7 @@ async fn serve(
     let progress = StartProgress::default();
     let node = tokio::select! {
         biased;
-        started = Node::start_with_progress(settings, progress.clone()) => started.map_err(|fault| from_fault(restart.try_after(fault, None)))?,
+        started = Node::start_with_progress(settings, progress.clone()) => started.map_err(|fault| from_fault(restart.restart_if_corrupt(fault, None)))?,
         never = report_progress(&progress) => match never {},
         why = &mut signalled => {
             // Building indexes can take hours. As after a crash, the next start repeats the unfinished work.
@@ -296,12 +296,12 @@ async fn serve(
     let why = tokio::select! {
         why = signalled => why,
         () = stdin_ends(), if stop_with_stdin => "the end of stdin",
-        never = report_start(&node) => match never {},
+        never = notify_ready(&node) => match never {},
         fault = node.failed() => {
             // The node must write nothing more, because its data may be wrong.
             let addresses = [node.peer_address(), node.api_address(), node.console_address()];
             node.kill().await;
-            return Err(from_fault(restart.try_after(fault, Some(addresses))).into());
+            return Err(from_fault(restart.restart_if_corrupt(fault, Some(addresses))).into());
         }
     };
     tracing::info!(why, "stopping");
@@ -328,7 +328,7 @@ async fn report_progress(progress: &StartProgress) -> std::convert::Infallible {
 
 /// Tells systemd that the node is ready once it has caught up with its cluster, which makes rolling restarts
 /// with `systemctl restart` safe. Without systemd, nothing is sent.
-async fn report_start(node: &Node) -> std::convert::Infallible {
+async fn notify_ready(node: &Node) -> std::convert::Infallible {
     // Keep running even if systemd cannot be notified.
     sd_notify::notify(&[Status("catching up with the cluster")]).ok();
     tokio::time::timeout(CATCH_UP_TIMEOUT, node.caught_up()).await.ok();

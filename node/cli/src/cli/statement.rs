@@ -6,7 +6,7 @@ mod submit;
 use crate::cli_error::{CliError, Exit};
 use crate::connect::Nodes;
 use crate::remote::scope::ScopeArgs;
-use crate::remote::statement::{OpenMonth, build};
+use crate::remote::statement::{OpenMonthPolicy, build};
 use crate::show::{self, Output};
 use comfy_table::Cell;
 use ledger::Month;
@@ -66,7 +66,7 @@ pub async fn run(command: StatementCommand) -> Result<Exit, CliError> {
         StatementCommand::Build { month, scope, out, open, nodes, output } => {
             let owner =
                 Owner::from_code(&scope.scope(&nodes)?.code).expect("a scope is a province or an area");
-            let open_month = if open { OpenMonth::Allow } else { OpenMonth::Refuse };
+            let open_month = if open { OpenMonthPolicy::Allow } else { OpenMonthPolicy::Refuse };
             let (data, report) = build(&nodes, month, owner, open_month, &out).await?;
             match output {
                 Output::Json => show::line(statement_json(&data, &report, &out)),

@@ -2,7 +2,7 @@
 //! state.
 
 use crate::cli_error::{CliError, Exit};
-use crate::connect::{Nodes, connect, status_of_starting};
+use crate::connect::{Nodes, connect, starting_nodes_status};
 use crate::remote::status::{exit, render};
 use crate::show::{self, Output};
 use client::trust::Purpose;
@@ -27,7 +27,7 @@ pub async fn run(args: StatusArgs) -> Result<Exit, CliError> {
                 node.cluster().status(v1::StatusRequest { local: args.local, ..Default::default() }).await;
             response.map_err(node.call_error("status"))?.into_inner()
         }
-        Err(error) => status_of_starting(&args.nodes).await.ok_or(error)?,
+        Err(error) => starting_nodes_status(&args.nodes).await.ok_or(error)?,
     };
     // One node's status cannot show the quorum.
     let shown = v1::StatusResponse { margin: status.margin.filter(|_| !args.local), ..status.clone() };

@@ -12,7 +12,7 @@ pub fn fen(row: &TableReader, name: &str) -> Result<i128, String> {
 }
 
 /// The ledger's share of `acct_mulaid_pay`, in signed fen. Without [`FAMILY_AID`], the whole amount.
-pub fn aid_of_ledger(row: &TableReader) -> Result<i128, String> {
+pub fn ledger_aid_fen(row: &TableReader) -> Result<i128, String> {
     let aid = fen(row, "acct_mulaid_pay")?;
     if !row.has(FAMILY_AID) || aid == 0 {
         return Ok(aid);

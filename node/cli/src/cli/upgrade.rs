@@ -3,7 +3,7 @@
 use crate::cli_error::{CliError, Exit};
 use crate::connect::{Nodes, connect};
 use crate::person_key::read_first_key;
-use crate::scheme::key::{self, demand_done};
+use crate::scheme::key::{self, require_done};
 use crate::scheme::start::has_money;
 use crate::scheme::tariffs::{list_missing_tariffs, registered_provinces};
 use crate::show;
@@ -81,10 +81,10 @@ async fn finalize(nodes: &Nodes, without: &[u64], key: Option<&Path>) -> Result<
     if is_newer {
         let mut transactions = vec![nation.activate_rules(newest).prepare()];
         if (status.rule_level + 1..=newest.into()).contains(&level::KEEPING_IS_CHOSEN.into()) {
-            transactions.extend(choices_of_the_ledger(&nation, status.rule_level).await?);
+            transactions.extend(prepare_account_keeping(&nation, status.rule_level).await?);
         }
         for outcome in nation.submit_batch(&transactions).await {
-            demand_done(outcome?)?;
+            require_done(outcome?)?;
         }
         show::line(tr!("rules of level {level} are in force", newest));
         if (status.rule_level + 1..=newest.into()).contains(&level::PREMIUMS_NEED_TARIFF.into()) {
@@ -101,7 +101,7 @@ async fn finalize(nodes: &Nodes, without: &[u64], key: Option<&Path>) -> Result<
 
 /// Chooses ledger-held accounts for each undecided province with money in the ledger. Sent in the
 /// activation's batch, so no credit is refused in between.
-async fn choices_of_the_ledger(nation: &Client, in_force: u32) -> Result<Vec<Prepared>, CliError> {
+async fn prepare_account_keeping(nation: &Client, in_force: u32) -> Result<Vec<Prepared>, CliError> {
     let mut choices = Vec::new();
     for v1::Province { province, keeping_versions: versions, .. } in registered_provinces(nation).await? {
         let now = node::host::clock::time_of_day();
@@ -117,7 +117,7 @@ async fn choices_of_the_ledger(nation: &Client, in_force: u32) -> Result<Vec<Pre
     }
     if in_force < level::EXTERNAL_ACCOUNTS.into() {
         // Below this rule level, the nodes refuse `set_account_keeping`.
-        demand_done(nation.activate_rules(level::EXTERNAL_ACCOUNTS).send().await?)?;
+        require_done(nation.activate_rules(level::EXTERNAL_ACCOUNTS).send().await?)?;
     }
     Ok(choices)
 }

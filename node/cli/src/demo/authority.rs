@@ -1,7 +1,7 @@
 //! A certificate authority for programs and users on this machine. It also generates their keys.
 
 use super::local;
-use crate::cli_error::{CliError, from_fault, from_issue};
+use crate::cli_error::{CliError, from_fault, from_issue_error};
 use client::trust::Name;
 use node::host::clock::time_of_day;
 use node::host::fault::Fault;
@@ -32,14 +32,14 @@ impl LocalAuthority {
             true => Authority::open(&folder),
             false => Authority::create(&folder, "demo", validity()),
         };
-        Ok(LocalAuthority { authority: authority.map_err(from_issue)?, ca_file })
+        Ok(LocalAuthority { authority: authority.map_err(from_issue_error)?, ca_file })
     }
 
     /// Writes `FILE.key`, `FILE.crt` and `ca.crt` into a folder. `hosts` are the addresses of a server.
     pub fn issue(&self, folder: &Path, file: &str, names: &[Name], hosts: &[String]) -> Result<(), CliError> {
-        issue::request(folder, file, &names[0]).map_err(from_issue)?;
-        let key = issue::read_request_key(&folder.join(format!("{file}.csr"))).map_err(from_issue)?;
-        let certificate = self.authority.issue(names, hosts, &key, validity()).map_err(from_issue)?;
+        issue::request(folder, file, &names[0]).map_err(from_issue_error)?;
+        let key = issue::read_request_key(&folder.join(format!("{file}.csr"))).map_err(from_issue_error)?;
+        let certificate = self.authority.issue(names, hosts, &key, validity()).map_err(from_issue_error)?;
         local::write(folder, &format!("{file}.crt"), &certificate)?;
         let copied = std::fs::copy(&self.ca_file, folder.join("ca.crt"));
         copied.map(drop).map_err(|error| from_fault(Fault::io("write file", folder, error)))

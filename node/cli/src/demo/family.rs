@@ -43,12 +43,12 @@ impl Family {
     /// Applies for quota as the daughter, and waits for Jiangsu's answer.
     pub async fn apply(&self, relation: &str, amount: Yuan) -> Result<Application, CliError> {
         let applied = done(self.phone.set_quota(relation, amount)).await?;
-        answer_to(&self.phone, applied.application().unwrap_or_default()).await
+        wait_for_decision(&self.phone, applied.application().unwrap_or_default()).await
     }
 }
 
 /// Waits until the province has answered an application for quota.
-pub async fn answer_to(client: &Client, application: &str) -> Result<Application, CliError> {
+pub async fn wait_for_decision(client: &Client, application: &str) -> Result<Application, CliError> {
     let answered = async || {
         let read = client.application(application).await.ok()?.value;
         (read.state() != ApplicationState::Open).then_some(read)

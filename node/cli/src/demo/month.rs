@@ -22,7 +22,7 @@ use workload::{Family, Plan, Request, hospital, month_of, settle};
 /// The number of families all over the country.
 const FAMILIES: usize = 360;
 /// The number of further families in Suzhou and Zhengzhou, so that the two owe each other money with any number of provinces.
-const FAMILIES_OF_THE_STORY: usize = 40;
+const STORY_AREA_FAMILIES: usize = 40;
 /// The first balance of each donor's account, the first quota of each relation, and the largest bill, in fen.
 const CREDIT_FEN: u64 = 1_000 * 100;
 const QUOTA_FEN: u64 = 400 * 100;
@@ -90,7 +90,7 @@ impl LastMonth {
         };
         let mut families = create_families(&client, history, &plan).await?.to_vec();
         let plan =
-            Plan { areas: vec![SUZHOU, ZHENGZHOU], families: FAMILIES_OF_THE_STORY, seed: !seed, ..plan };
+            Plan { areas: vec![SUZHOU, ZHENGZHOU], families: STORY_AREA_FAMILIES, seed: !seed, ..plan };
         families.extend_from_slice(&create_families(&client, history, &plan).await?);
 
         let mut rng = SmallRng::seed_from_u64(seed);

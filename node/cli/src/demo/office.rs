@@ -179,7 +179,7 @@ impl Clerk {
 
     /// Starts a proxy through which a browser without a certificate uses the desk as this clerk. Returns its
     /// URL.
-    pub async fn lend_to_browser(&self) -> Result<String, CliError> {
+    pub async fn start_browser_proxy(&self) -> Result<String, CliError> {
         local::serve(Router::new().fallback(forward).with_state(self.clone())).await
     }
 }

@@ -2,7 +2,7 @@
 //! counter and Jiangsu's desk. Each button sends what that party would send. Only `gongji demo` serves it.
 
 use super::drill::KillRequest;
-use super::family::{Family, answer_to};
+use super::family::{Family, wait_for_decision};
 use super::hospital::TillAnswer;
 use super::local::{self, text};
 use super::parties::Parties;
@@ -90,8 +90,8 @@ impl StoryPage {
     ) -> Result<StoryPage, CliError> {
         let site = json!({
             "console": format!("http://{}", cluster.nodes[0].console),
-            "maker": parties.jiangsu_office.maker.lend_to_browser().await?,
-            "approver": parties.jiangsu_office.approver.lend_to_browser().await?,
+            "maker": parties.jiangsu_office.maker.start_browser_proxy().await?,
+            "approver": parties.jiangsu_office.approver.start_browser_proxy().await?,
             "terminal_donor": own_family.daughter,
         });
         Ok(StoryPage { parties, replicas: Replicas::of(cluster), last_month, site, kill_requests })
@@ -125,7 +125,7 @@ impl StoryPage {
             .route("/movements", get(movements))
             .route("/nodes/{father}", get(nodes))
             .route("/receipt/{index}/{place}", get(success))
-            .layer(from_fn(refuse_other_sites))
+            .layer(from_fn(refuse_cross_site_posts))
             .with_state(Arc::new(self));
         local::serve(routes).await
     }
@@ -133,7 +133,7 @@ impl StoryPage {
 
 /// Guards against cross-site requests. A page of another origin needs a CORS preflight to send JSON,
 /// and this server grants none.
-async fn refuse_other_sites(request: Request, next: Next) -> Response {
+async fn refuse_cross_site_posts(request: Request, next: Next) -> Response {
     let is_json = request.headers().get("content-type").is_some_and(|kind| kind == "application/json");
     if request.method() == Method::POST && !is_json {
         return StatusCode::UNSUPPORTED_MEDIA_TYPE.into_response();
@@ -166,7 +166,7 @@ async fn send(State(page): Page, body: String) -> Reply {
     let answer = match page.parties.app.within(SUBMIT_TIMEOUT).submit(&prepared).await {
         Ok(Outcome::Done(success) | Outcome::Reversed { success, .. }) => match success.application() {
             Some(application) => {
-                let answer = answer_to(&page.parties.auditor, application).await?;
+                let answer = wait_for_decision(&page.parties.auditor, application).await?;
                 let is_funded = answer.state() == ApplicationState::Funded;
                 json!({"done": is_funded, "declined": !is_funded})
             }

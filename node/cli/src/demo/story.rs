@@ -15,7 +15,7 @@ use workload::{month_of, yuan};
 
 /// Amounts of the story, in fen. The fund pays as much as the father's share, so a fee is twice that.
 const QUOTA: u64 = 2_000 * 100;
-const TOO_MUCH: u64 = 9_000 * 100;
+const UNAFFORDABLE_QUOTA: u64 = 9_000 * 100;
 const SHARE: u64 = 650 * 100;
 const CANCELLED_SHARE: u64 = 180 * 100;
 
@@ -70,10 +70,10 @@ pub async fn family_with_quota(parties: &Parties) -> Result<Family, CliError> {
 
 impl Story<'_> {
     async fn apply(&mut self) -> Result<(), CliError> {
-        let answer = self.family.apply(&self.relation, yuan(TOO_MUCH)).await?;
+        let answer = self.family.apply(&self.relation, yuan(UNAFFORDABLE_QUOTA)).await?;
         let what = tr!(
             "she applies for a quota of {} yuan, and Jiangsu's book declines: she has only {}",
-            yuan(TOO_MUCH),
+            yuan(UNAFFORDABLE_QUOTA),
             yuan(OPENING_BALANCE.cast_unsigned())
         );
         self.check(&what, answer.reason() == DeclineReason::BalanceExceeded, Money::expected(0, 0, 0))

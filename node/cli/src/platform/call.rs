@@ -83,7 +83,7 @@ impl Call {
             _ => return call,
         };
         call.transaction = transaction.unwrap_or_default();
-        call.is_local = method == Method::Forecast && asks_without_leader(&head.uri, body);
+        call.is_local = method == Method::Forecast && is_local_read(&head.uri, body);
         match call.transaction.call.clone() {
             Some(TransactionType::ReviseBill(revision)) => Call { revision, ..call },
             _ => Call { method: Method::Other, ..call },
@@ -96,7 +96,7 @@ impl Call {
     }
 
     /// True if both send the same revision of the same bill.
-    pub fn is_try_of(&self, other: &Call) -> bool {
+    pub fn is_same_revision(&self, other: &Call) -> bool {
         self.revision.bill == other.revision.bill && self.revision.revision == other.revision.revision
     }
 }
@@ -107,7 +107,7 @@ fn is_grpc(uri: &Uri) -> bool {
 }
 
 /// True if a dry run asks for weaker than linearizable consistency.
-fn asks_without_leader(uri: &Uri, body: &[u8]) -> bool {
+fn is_local_read(uri: &Uri, body: &[u8]) -> bool {
     if !is_grpc(uri) {
         let mut names = uri.query().unwrap_or_default().split(['&', '=']);
         return names.any(|name| matches!(name, "consistency.local" | "consistency.at_least"));

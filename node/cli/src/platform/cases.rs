@@ -8,7 +8,7 @@ pub const IDENTITY_CARD: &str = "01";
 pub const SHARE: i128 = 30_000;
 /// A share that loses a fen in floating point.
 const ODD_SHARE: i128 = 12_814;
-const AMPLE: i128 = 100_000;
+const AMPLE_QUOTA: i128 = 100_000;
 const SETTLE: Step = Settle(SHARE);
 
 /// The steps of a case, and its expected outcome. Amounts are in fen.
@@ -57,58 +57,58 @@ macro_rules! cases {
 // leads it back to its own node. The last of them leaves it at another node, from which its timer must
 // return. `closed-month` is last, because it leaves the ledger's clock in the next month.
 cases! {
-    OtherKey "other-key": AMPLE, &[Step::OtherKey, SETTLE, RightKey], [], CASH;
-    Pay "pay": AMPLE, &[SETTLE], [SHARE], PAID;
-    Inpatient "inpatient": AMPLE, &[Admit(ODD_SHARE)], [ODD_SHARE], &[(ODD_SHARE, ODD_SHARE)];
-    Premium "premium": AMPLE, &[Step::Premium(SHARE)], [SHARE], PAID;
+    OtherKey "other-key": AMPLE_QUOTA, &[Step::OtherKey, SETTLE, RightKey], [], CASH;
+    Pay "pay": AMPLE_QUOTA, &[SETTLE], [SHARE], PAID;
+    Inpatient "inpatient": AMPLE_QUOTA, &[Admit(ODD_SHARE)], [ODD_SHARE], &[(ODD_SHARE, ODD_SHARE)];
+    Premium "premium": AMPLE_QUOTA, &[Step::Premium(SHARE)], [SHARE], PAID;
 
-    IdleRestore "idle-restore": AMPLE, &[SETTLE, Wait, Timer], [SHARE, SHARE], PAID;
+    IdleRestore "idle-restore": AMPLE_QUOTA, &[SETTLE, Wait, Timer], [SHARE, SHARE], PAID;
     Restore "restore": 40_000, AROUND_RESTORE, [SHARE, SHARE], SHARED;
     LongRestore "long-restore": 40_000, AROUND_RESTORE, [SHARE, SHARE], SHARED;
     KeptBill "kept-bill": 40_000, AROUND_RESTORE, [SHARE, SHARE], SHARED;
     SlowClock "slow-clock": 40_000, AROUND_RESTORE, [SHARE, SHARE], SHARED;
-    LostRefund "lost-refund": AMPLE, &[SETTLE, Step::Cancel], [SHARE, 0], CANCELLED;
-    LostBill "lost-bill": AMPLE, &[SETTLE, Timer], [SHARE, SHARE], PAID;
+    LostRefund "lost-refund": AMPLE_QUOTA, &[SETTLE, Step::Cancel], [SHARE, 0], CANCELLED;
+    LostBill "lost-bill": AMPLE_QUOTA, &[SETTLE, Timer], [SHARE, SHARE], PAID;
     StaleRestore "stale-restore": 40_000, AROUND_RESTORE, [SHARE, SHARE], SHARED;
 
     SmallQuota "small-quota": 25_000, &[SETTLE], [SHARE], &[(20_000, SHARE)];
-    Cancel "cancel": AMPLE, &[SETTLE, Step::Cancel], [SHARE, 0], CANCELLED;
-    Reversal "reversal": AMPLE, &[SETTLE, Step::Cancel, Reverse], [SHARE, 0, SHARE], PAID;
+    Cancel "cancel": AMPLE_QUOTA, &[SETTLE, Step::Cancel], [SHARE, 0], CANCELLED;
+    Reversal "reversal": AMPLE_QUOTA, &[SETTLE, Step::Cancel, Reverse], [SHARE, 0, SHARE], PAID;
     Refund "refund": 20_000, &[SETTLE, Step::Refund(5_000), Step::Refund(10_000)], [SHARE, 15_000], &[(15_000, 15_000)];
     RefundReversal "refund-reversal": 20_000, &[SETTLE, Step::Refund(15_000), Reverse], [SHARE, 15_000, 20_000], &[(20_000, SHARE)];
-    PremiumRefund "premium-refund": AMPLE, &[Step::Premium(SHARE), Step::Cancel], [SHARE, 0], CANCELLED;
-    NoAid "no-aid": AMPLE, &[SETTLE, Step::Cancel], [], CANCELLED;
-    Refusal "refusal": AMPLE, &[SETTLE], [SHARE], CASH;
-    RefusedCancel "refused-cancel": AMPLE, &[SETTLE, Step::Cancel], [SHARE, 0], PAID;
-    RefusedReversal "refused-reversal": AMPLE, &[SETTLE, Step::Cancel, Reverse], [SHARE, 0, SHARE], CANCELLED;
-    FinalError "final-error": AMPLE, &[SETTLE], [SHARE], CASH;
-    HigherRevision "higher-revision": AMPLE, &[SETTLE, Step::Cancel], [SHARE, 0], CANCELLED;
+    PremiumRefund "premium-refund": AMPLE_QUOTA, &[Step::Premium(SHARE), Step::Cancel], [SHARE, 0], CANCELLED;
+    NoAid "no-aid": AMPLE_QUOTA, &[SETTLE, Step::Cancel], [], CANCELLED;
+    Refusal "refusal": AMPLE_QUOTA, &[SETTLE], [SHARE], CASH;
+    RefusedCancel "refused-cancel": AMPLE_QUOTA, &[SETTLE, Step::Cancel], [SHARE, 0], PAID;
+    RefusedReversal "refused-reversal": AMPLE_QUOTA, &[SETTLE, Step::Cancel, Reverse], [SHARE, 0, SHARE], CANCELLED;
+    FinalError "final-error": AMPLE_QUOTA, &[SETTLE], [SHARE], CASH;
+    HigherRevision "higher-revision": AMPLE_QUOTA, &[SETTLE, Step::Cancel], [SHARE, 0], CANCELLED;
     Rollback "rollback": SHARE, &[SettleRollback(SHARE), SETTLE], [SHARE, 0, SHARE], PAID;
-    RollbackCancel "rollback-cancel": AMPLE, &[SETTLE, SettleRollback(SHARE), CancelRollback], [SHARE, SHARE, 0, SHARE], PAID;
+    RollbackCancel "rollback-cancel": AMPLE_QUOTA, &[SETTLE, SettleRollback(SHARE), CancelRollback], [SHARE, SHARE, 0, SHARE], PAID;
     LostAnswer "lost-answer": SHARE, &[SETTLE, Step::Cancel, SETTLE], [SHARE, SHARE], PAID;
-    LateRequest "late-request": AMPLE, &[SETTLE], [SHARE], CASH;
-    LostCancellation "lost-cancellation": AMPLE, &[SETTLE, Step::Cancel], [SHARE, 0], CANCELLED;
-    LostReversal "lost-reversal": AMPLE, &[SETTLE, Step::Cancel, Reverse], [SHARE, 0, SHARE], CANCELLED;
-    Recovery "recovery": AMPLE, &[SETTLE, Step::Cancel, Reverse], [SHARE, 0, SHARE], PAID;
-    CutLine "cut-line": AMPLE, &[SETTLE], [], CASH;
+    LateRequest "late-request": AMPLE_QUOTA, &[SETTLE], [SHARE], CASH;
+    LostCancellation "lost-cancellation": AMPLE_QUOTA, &[SETTLE, Step::Cancel], [SHARE, 0], CANCELLED;
+    LostReversal "lost-reversal": AMPLE_QUOTA, &[SETTLE, Step::Cancel, Reverse], [SHARE, 0, SHARE], CANCELLED;
+    Recovery "recovery": AMPLE_QUOTA, &[SETTLE, Step::Cancel, Reverse], [SHARE, 0, SHARE], PAID;
+    CutLine "cut-line": AMPLE_QUOTA, &[SETTLE], [], CASH;
     NoDonors "no-donors": 0, &[SETTLE], [], CASH;
     SilentNode "silent-node": 0, &[SETTLE], [], CASH;
-    NewDonor "new-donor": AMPLE, &[SETTLE, SETTLE], [SHARE], &[(0, SHARE), (SHARE, SHARE)];
-    CutOffNode "cut-off-node": AMPLE, &[SETTLE], [SHARE], PAID;
+    NewDonor "new-donor": AMPLE_QUOTA, &[SETTLE, SETTLE], [SHARE], &[(0, SHARE), (SHARE, SHARE)];
+    CutOffNode "cut-off-node": AMPLE_QUOTA, &[SETTLE], [SHARE], PAID;
 
-    Election "election": AMPLE, &[SETTLE], [SHARE], PAID;
-    NewNode "new-node": AMPLE, &[SETTLE], [SHARE], PAID;
-    RefusingNode "refusing-node": AMPLE, &[SETTLE], [SHARE], PAID;
-    HungNode "hung-node": AMPLE, &[SETTLE], [SHARE], PAID;
-    SilentOwnNode "silent-own-node": AMPLE, &[SETTLE], [SHARE], PAID;
-    SilentTimer "silent-timer": AMPLE, &[SETTLE, Timer], [SHARE], PAID;
+    Election "election": AMPLE_QUOTA, &[SETTLE], [SHARE], PAID;
+    NewNode "new-node": AMPLE_QUOTA, &[SETTLE], [SHARE], PAID;
+    RefusingNode "refusing-node": AMPLE_QUOTA, &[SETTLE], [SHARE], PAID;
+    HungNode "hung-node": AMPLE_QUOTA, &[SETTLE], [SHARE], PAID;
+    SilentOwnNode "silent-own-node": AMPLE_QUOTA, &[SETTLE], [SHARE], PAID;
+    SilentTimer "silent-timer": AMPLE_QUOTA, &[SETTLE, Timer], [SHARE], PAID;
 
-    SlowCommit "slow-commit": AMPLE, &[HoldCommit, SETTLE, Timer, Commit], [SHARE], PAID;
-    NightChanged "night-changed": AMPLE, &[SETTLE], [SHARE], PAID;
-    NightMissing "night-missing": AMPLE, &[SETTLE], [SHARE], PAID;
-    NightOldRow "night-old-row": AMPLE, &[SETTLE, Backdate], [SHARE], PAID;
-    NightCancel "night-cancel": AMPLE, &[SETTLE, Timer, CancelSilently, Night], [SHARE], CANCELLED;
-    ClosedMonth "closed-month": AMPLE, &[SETTLE, Wait, Step::Cancel], [SHARE, 0], CANCELLED;
+    SlowCommit "slow-commit": AMPLE_QUOTA, &[HoldCommit, SETTLE, Timer, Commit], [SHARE], PAID;
+    NightChanged "night-changed": AMPLE_QUOTA, &[SETTLE], [SHARE], PAID;
+    NightMissing "night-missing": AMPLE_QUOTA, &[SETTLE], [SHARE], PAID;
+    NightOldRow "night-old-row": AMPLE_QUOTA, &[SETTLE, Backdate], [SHARE], PAID;
+    NightCancel "night-cancel": AMPLE_QUOTA, &[SETTLE, Timer, CancelSilently, Night], [SHARE], CANCELLED;
+    ClosedMonth "closed-month": AMPLE_QUOTA, &[SETTLE, Wait, Step::Cancel], [SHARE, 0], CANCELLED;
 }
 
 impl Case {
@@ -140,12 +140,12 @@ impl Case {
     }
 
     /// True if some nodes fail, and another one pays.
-    pub fn changes_node(self) -> bool {
+    pub fn tests_failover(self) -> bool {
         (Case::Election..=Case::SilentOwnNode).contains(&self)
     }
 
     /// True if only the nightly reconciliation can repair the case's bill.
-    pub fn is_for_night(self) -> bool {
+    pub fn needs_reconciliation(self) -> bool {
         (Case::NightChanged..=Case::NightCancel).contains(&self)
     }
 

@@ -77,7 +77,7 @@ fn is_down(notes: &Notes, case: Case, node: usize) -> bool {
 fn fate_of_revision(notes: &Notes, case: Case, entry: &Entry) -> Fate {
     let call = &entry.call;
     let first = notes.revisions(case).next().unwrap_or(entry);
-    let is_settlement = call.is_try_of(&first.call);
+    let is_settlement = call.is_same_revision(&first.call);
     // Ignore the timer's revisions to 0 of a bill that never got aid.
     let since_aid = notes.revisions(case).skip_while(|sent| sent.told().is_none_or(|aid| aid == 0));
     let cancellations: Vec<&Call> = since_aid.map(|sent| &sent.call).filter(|sent| sent.fen() == 0).collect();

@@ -36,7 +36,7 @@ const MAX_REQUEST_BYTES: usize = 4 << 20;
 const MAX_SILENCE: Duration = Duration::from_secs(20);
 const SLOW: Duration = Duration::from_millis(1_200);
 /// The time that the platform's own node gets to close its port, before the platform retries there.
-const CLOSING: Duration = Duration::from_millis(100);
+const PORT_CLOSE_DELAY: Duration = Duration::from_millis(100);
 /// The `age_ms` of a stale answer. Compared as text, it wrongly sorts below the limit of 2000.
 const STALE_MS: u64 = 100_000;
 /// The bits of a UUIDv7 that follow its time.
@@ -105,7 +105,7 @@ impl Line {
             && entry.is(Method::Submit)
             && answer.revised.is_some_and(|(_, aid)| aid > 0)
         {
-            self.after_aid(case, &entry.call, answer.index).await;
+            self.change_ledger_after_aid(case, &entry.call, answer.index).await;
         }
         Ok(reply.into())
     }
@@ -116,7 +116,7 @@ impl Line {
         let today = OffsetDateTime::from(time_of_day() + BEIJING).date().to_string();
         let mut notes = self.notes.lock();
         let number = notes.calls.len();
-        let is_nightly = call.method == Method::Submit && notes.is_night();
+        let is_nightly = call.method == Method::Submit && notes.is_reconciling();
         let at = Instant::now();
         notes.calls.push(Entry {
             call,
@@ -137,12 +137,12 @@ impl Line {
         let call = &entry.call;
         match entry.fate {
             Fate::Error(reason) => return Ok(Reply::error(call, reason)),
-            Fate::Proxy => return Ok(Reply::of_proxy()),
+            Fate::Proxy => return Ok(Reply::proxy_error_page()),
             Fate::Refused(reason) => return Ok(Reply::refused(call, reason)),
             Fate::Forgotten => return Ok(Reply::done(call)),
             Fate::LostRequest if entry.case() == Some(Case::RefusingNode) => {
                 self.refuses.send_replace(true);
-                tokio::time::sleep(CLOSING).await;
+                tokio::time::sleep(PORT_CLOSE_DELAY).await;
                 return Err(io::ErrorKind::ConnectionReset.into());
             }
             Fate::LostRequest => return Err(io::ErrorKind::ConnectionReset.into()),
@@ -156,7 +156,7 @@ impl Line {
             Fate::Answered | Fate::Stale | Fate::BeforeRestore | Fate::Hung | Fate::LostAnswer => {}
         }
         if let Some(case) = entry.case().filter(|_| entry.is(Method::Submit)) {
-            self.before_revision(case).await;
+            self.change_ledger_before_revision(case).await;
         }
         let reply = self.exchange(entry, head, body).await?;
         // An injected fault must not hide an error in the request.
@@ -169,7 +169,7 @@ impl Line {
     }
 
     /// Changes the ledger between a case's dry run and its revision.
-    async fn before_revision(&self, case: Case) {
+    async fn change_ledger_before_revision(&self, case: Case) {
         let ledger = self.ledger.read().await;
         match case {
             Case::Refusal if self.is_due(case) => self.report(ledger.suspend(case).await),
@@ -179,16 +179,18 @@ impl Line {
     }
 
     /// Changes the ledger after a case's first bill got aid at `index`.
-    async fn after_aid(self: &Arc<Line>, case: Case, call: &Call, index: u64) {
+    async fn change_ledger_after_aid(self: &Arc<Line>, case: Case, call: &Call, index: u64) {
         if case.plan().steps.contains(&Step::Wait) {
             return self.replace_node(case, index).await;
         }
         let ledger = self.ledger.read().await;
         match case {
             Case::Recovery if self.is_due(case) => self.report(ledger.recover(&call.revision.bill).await),
-            Case::HigherRevision if self.is_due(case) => self.report(ledger.overtake(call, call.fen()).await),
+            Case::HigherRevision if self.is_due(case) => {
+                self.report(ledger.send_higher_revision(call, call.fen()).await)
+            }
             Case::NightChanged if self.is_due(case) => {
-                self.report(ledger.overtake(call, call.fen() / 3).await)
+                self.report(ledger.send_higher_revision(call, call.fen() / 3).await)
             }
             _ => {}
         }

@@ -86,7 +86,7 @@ async fn check(args: &CheckArgs) -> Result<Exit, CliError> {
     server::spawn(listeners, scratch.path(), &line)?;
     print_invitation(args, &addresses, &certs);
 
-    let mut typed = typed_lines();
+    let mut typed = stdin_lines();
     loop {
         show::line(tr!("Type the name of the export, when you have played the cases:"));
         let name = tokio::select! {
@@ -111,7 +111,7 @@ async fn check(args: &CheckArgs) -> Result<Exit, CliError> {
 
 /// The non-empty lines of stdin. A separate thread reads them, so that a blocked read cannot delay the
 /// program's exit.
-fn typed_lines() -> mpsc::UnboundedReceiver<String> {
+fn stdin_lines() -> mpsc::UnboundedReceiver<String> {
     let (sender, receiver) = mpsc::unbounded_channel();
     let lines = || std::io::stdin().lines().map_while(Result::ok).filter(|line| !line.trim().is_empty());
     std::thread::spawn(move || lines().try_for_each(|line| sender.send(line)));

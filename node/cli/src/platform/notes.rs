@@ -116,7 +116,7 @@ impl Notes {
     }
 
     /// True if the latest query belongs to the nightly reconciliation.
-    pub fn is_night(&self) -> bool {
+    pub fn is_reconciling(&self) -> bool {
         let last = self.calls.iter().rfind(|entry| !entry.is(Method::Submit));
         last.is_some_and(|last| last.is(Method::Day) || last.is(Method::Bill))
             && self.calls.iter().any(|entry| entry.is(Method::Day))

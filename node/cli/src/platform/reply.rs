@@ -78,7 +78,7 @@ impl Reply {
     }
 
     /// The HTML error page of a reverse proxy that cannot reach its node.
-    pub fn of_proxy() -> Reply {
+    pub fn proxy_error_page() -> Reply {
         Reply::new(StatusCode::NOT_FOUND, "text/html", "<html><h1>404</h1></html>")
     }
 

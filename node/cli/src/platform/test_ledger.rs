@@ -121,12 +121,12 @@ impl TestLedger {
             ahead: Duration::ZERO,
             began,
         };
-        ledger.certify_node()?;
+        ledger.issue_node_certificate()?;
         ledger.restart(-(SETUP_LAG.as_millis() as i64)).await?;
         ledger.announce().await.map_err(from_testbed)?;
         ledger.restart(0).await?;
         ledger.register().await?;
-        try_join_all(Case::ALL.iter().map(|case| ledger.found_family(*case))).await?;
+        try_join_all(Case::ALL.iter().map(|case| ledger.create_family(*case))).await?;
         ledger.suspend(Case::NoAid).await?;
         // Every restore keeps this payment, so that `lost_after` is a real time.
         ledger.pay_elsewhere(Case::ClosedMonth).await?;
@@ -134,7 +134,7 @@ impl TestLedger {
         Ok(ledger)
     }
 
-    fn certify_node(&self) -> Result<(), CliError> {
+    fn issue_node_certificate(&self) -> Result<(), CliError> {
         let node = &self.cluster.nodes[0];
         let host = node.clients.split(':').next().unwrap_or_default();
         let folder = self.cluster.settings.folder.join(format!("certs/{}", node.id));
@@ -198,7 +198,7 @@ impl TestLedger {
         self.send(self.acting_as(Caller::National).set_person_keys(keys).transaction()).await.map(drop)
     }
 
-    async fn found_family(&self, case: Case) -> Result<(), CliError> {
+    async fn create_family(&self, case: Case) -> Result<(), CliError> {
         let patient = self.keys.patient(case);
         let donor = self.keys.donor(case);
         let enrol = |person: &str, insurance, area: &str| {
@@ -280,7 +280,7 @@ impl TestLedger {
     }
 
     /// Sends a higher revision of a bill, as if the platform's database had lost it.
-    pub async fn overtake(&self, call: &PlatformCall, fen: i128) -> Result<(), CliError> {
+    pub async fn send_higher_revision(&self, call: &PlatformCall, fen: i128) -> Result<(), CliError> {
         let revision = call.revision.revision.saturating_add(LOST_REVISIONS);
         let later = v1::ReviseBill { revision, amount: yuan::text(fen), ..call.revision.clone() };
         self.decide(v1::Transaction { call: Some(Call::ReviseBill(later)), ..call.transaction.clone() })
@@ -313,7 +313,7 @@ impl TestLedger {
             index - 1
         ))
         .await?;
-        self.certify_node()?;
+        self.issue_node_certificate()?;
         self.restart(0).await?;
         self.operate("backup save").await
     }

@@ -1,6 +1,6 @@
 //! Writes a statement for a command, and says what to try if that fails.
 
-pub use statement::read::OpenMonth;
+pub use statement::read::OpenMonthPolicy;
 
 use crate::cli_error::{CliError, Exit};
 use crate::connect::{Connection, Nodes, connect};
@@ -22,7 +22,7 @@ pub async fn build(
     nodes: &Nodes,
     month: Month,
     owner: impl Into<Owner>,
-    open_month: OpenMonth,
+    open_month: OpenMonthPolicy,
     out: &Path,
 ) -> Result<(StatementData, Report), CliError> {
     // Connect first: unlike the SDK client, `connect` reports at which step a node is unreachable.

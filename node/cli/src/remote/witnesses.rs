@@ -16,7 +16,7 @@ pub async fn policy(nodes: &Nodes) -> Result<String, CliError> {
     let first = connect(nodes, Purpose::Read).await?;
     let mut keys: Vec<WitnessKey> = Vec::new();
     for member in first.status().await?.nodes.into_iter().filter_map(|node| node.member) {
-        let address = first.address_like_own(&member.api_address);
+        let address = first.with_same_scheme(&member.api_address);
         // This first connection gives a precise error. The second one also checks the node's id in its certificate.
         let connection = connect_to_node(&address, first.keyring.as_ref(), &Purpose::Read).await?;
         let channel = match &first.keyring {

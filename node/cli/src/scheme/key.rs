@@ -46,7 +46,7 @@ pub(super) async fn run(args: &KeyArgs) -> Result<Exit, CliError> {
 /// Makes these the keys of the ledger.
 pub async fn record(nation: &Client, keys: &[PersonKey]) -> Result<(), CliError> {
     let fingerprints: Vec<String> = keys.iter().map(PersonKey::fingerprint).collect();
-    demand_done(nation.set_person_keys(fingerprints.clone()).send().await?)?;
+    require_done(nation.set_person_keys(fingerprints.clone()).send().await?)?;
     let fingerprints = fingerprints.join(", ");
     show::line(tr!(
         "the ledger knows the pseudonymisation key by its fingerprint: {fingerprints}",
@@ -56,7 +56,7 @@ pub async fn record(nation: &Client, keys: &[PersonKey]) -> Result<(), CliError>
 }
 
 /// Fails unless the transaction is done. For commands that are safe to repeat.
-pub fn demand_done(outcome: Outcome) -> Result<(), CliError> {
+pub fn require_done(outcome: Outcome) -> Result<(), CliError> {
     match outcome {
         Outcome::Done(_) => Ok(()),
         Outcome::Refused(refused) => Err(CliError::new(Exit::Refused, program::i18n::reason(refused.reason))

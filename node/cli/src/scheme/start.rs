@@ -1,7 +1,7 @@
 //! `gongji scheme start`: gives a new ledger the key's fingerprint, open areas, and externally held accounts.
 
 use super::Provinces;
-use super::key::{self, demand_done};
+use super::key::{self, require_done};
 use crate::cli_error::{CliError, Exit};
 use crate::connect::{Nodes, connect};
 use crate::person_key::{read_first_key, read_key};
@@ -59,7 +59,7 @@ pub(super) async fn run(args: &StartArgs) -> Result<Exit, CliError> {
         return Ok(Exit::Done);
     }
     for outcome in client.submit_batch(&transactions).await {
-        demand_done(outcome?)
+        require_done(outcome?)
             .map_err(|error| error.next(tr!("run the command again: it sends only what is missing")))?;
     }
     now.wait().await;

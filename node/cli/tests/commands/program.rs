@@ -143,7 +143,7 @@ pub fn issue_into(authority: &Authority, authority_folder: &Path, folder: &Path,
     let names: Vec<Name> = names.split(' ').map(|name| name.parse().expect("a name")).collect();
     issue::request(folder, "own", &names[0]).expect("a key");
     let key = issue::read_request_key(&folder.join("own.csr")).expect("its request");
-    let certificate = authority.issue(&names, &[], &key, issue::from_now(CERTIFICATE_LIFETIME));
+    let certificate = authority.issue(&names, &[], &key, issue::validity_from_now(CERTIFICATE_LIFETIME));
     std::fs::write(folder.join("own.crt"), certificate.expect("a certificate")).expect("written");
     std::fs::copy(authority_folder.join("ca.crt"), folder.join("ca.crt")).expect("copied");
 }
@@ -170,8 +170,11 @@ impl Secured {
     pub async fn with_policy(clock: Clock, policy: Option<Policy>) -> Secured {
         let dir = tempfile::tempdir().expect("a folder");
         let path = |name: &str| dir.path().join(name).display().to_string();
-        let authority =
-            Authority::create(Path::new(&path("ca")), "gongji", issue::from_now(CERTIFICATE_LIFETIME));
+        let authority = Authority::create(
+            Path::new(&path("ca")),
+            "gongji",
+            issue::validity_from_now(CERTIFICATE_LIFETIME),
+        );
         let authority = authority.expect("an authority");
         let own = format!("node/{NODE}");
         for (folder, names) in [

@@ -28,7 +28,7 @@ impl Auditor<'_, '_> {
     }
 
     /// Checks invariants 9 and 10 for the optional details of a person.
-    pub(super) fn check_life(&mut self, person: PersonNo, id: &Person, record: &PersonRecord) {
+    pub(super) fn check_person_details(&mut self, person: PersonNo, id: &Person, record: &PersonRecord) {
         let state = self.state;
         let Some(life) = &record.life else { return };
         let owner = state.owner(person);

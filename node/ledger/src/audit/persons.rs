@@ -25,7 +25,7 @@ impl Auditor<'_, '_> {
         for (person, id, record) in persons {
             self.check_account_sums(person, id, record);
             self.check_history_ends(person, id, record);
-            self.check_life(person, id, record);
+            self.check_person_details(person, id, record);
             let audit = &mut self.audit;
             let is_known = state.areas.get(record.area).is_some();
             audit.check(Invariant::Attributable, id, is_known, "the area is not registered");

@@ -56,7 +56,7 @@ pub fn last_payment(state: &State, payment: PaymentNo) -> PaymentNo {
 
 /// True if this payment represents its bill in the donor's list: it is the newest of the bill's payments that
 /// use the donor's money.
-pub fn is_last_of_donor(state: &State, payment: PaymentNo, donor: PersonNo) -> bool {
+pub fn is_donors_last_payment(state: &State, payment: PaymentNo, donor: PersonNo) -> bool {
     let has_donor = |other: PaymentNo| {
         state.payments[other].legs.iter().any(|leg| state.owner(state.relations[leg.relation].donor) == donor)
     };
@@ -146,7 +146,7 @@ pub fn lowered(state: &State, recovery: RefundNo) -> Option<Row> {
     let refund = &state.refunds[recovery];
     let stands = refund.stands() && refund.recovery.as_ref()?.withdrawn.is_none();
     let is_share = matches!(state.payments[refund.payment].payee, Payee::Institution(..));
-    let row = (stands && is_share).then(|| row(state, state.carrier_of(refund.payment)))?;
+    let row = (stands && is_share).then(|| row(state, state.latest_replacement(refund.payment)))?;
     (row.aid < row.ceiling?).then_some(row)
 }
 
@@ -160,6 +160,6 @@ pub fn later(state: &State, payment: PaymentNo) -> Vec<PaymentNo> {
     let since = all.take(MAX_PAYMENTS_EXAMINED).take_while(|other| *other > payment);
     let bills = since
         .filter(|other| institution(*other) == institution(payment) && last_payment(state, *other) == *other);
-    let bills: Vec<_> = bills.filter(|other| *other != state.carrier_of(payment)).collect();
+    let bills: Vec<_> = bills.filter(|other| *other != state.latest_replacement(payment)).collect();
     bills.into_iter().rev().take(MAX_LATER_BILLS).collect()
 }

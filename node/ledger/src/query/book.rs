@@ -103,7 +103,7 @@ impl Reader<'_> {
             return None;
         }
         let mut freed_ids = state.lost_ids(person);
-        freed_ids.retain(|lost| self.was_told(person, lost));
+        freed_ids.retain(|lost| self.was_in_feed(person, lost));
         let mut areas =
             state.records_of(person).flat_map(|record| state.account_areas_until(record, Position::MAX));
         let was_kept_here = record.account.is_some() && areas.any(|area| self.has(area));
@@ -135,7 +135,7 @@ impl Reader<'_> {
 
     /// True if the province's feed has reported the loss of this id. A bridge distinguishes an id's
     /// successive holders by the losses that it knows of, so the list and the feed must report the same ones.
-    fn was_told(&self, person: PersonNo, lost: &LostId) -> bool {
+    fn was_in_feed(&self, person: PersonNo, lost: &LostId) -> bool {
         let state = self.state;
         let position = lost.position;
         let loser = state.records_of(person).find(|record| state.persons[*record].lost_ids().contains(lost));
@@ -157,7 +157,7 @@ impl Reader<'_> {
     fn net_fundings(&mut self, person: PersonNo) -> i128 {
         let state = self.state;
         self.records_read += state.records_of(person).flat_map(|record| state.bookings_of(record)).count();
-        let entries = state.book_entries(person);
+        let entries = state.book_totals_by_province(person);
         entries.iter().find(|entry| entry.province == self.province).map_or(0, ProvinceSpent::fen)
     }
 

@@ -14,7 +14,7 @@ use core::time::Duration;
 
 /// How long provinces count as catching up after a restore, at rule levels at which they cannot report that
 /// they have finished.
-const UNREPORTED_MS: u64 = 30 * DAY_MS;
+const DEFAULT_CATCH_UP_MS: u64 = 30 * DAY_MS;
 
 /// An upper bound for the log entries that a cluster writes per millisecond, since each takes a sync. A
 /// restored cluster's first log index is its founding time in milliseconds multiplied by this, and so lies
@@ -36,7 +36,7 @@ const MAX_LATE_INSTITUTIONS: usize = 100;
 const LOSSES_WITHIN_MS: u64 = 45 * DAY_MS;
 
 /// The smallest gap in log indexes that counts as a loss. Normal gaps are shorter.
-const MIN_LOSS: u64 = 1_000;
+const MIN_LOST_ENTRIES: u64 = 1_000;
 
 /// A part of the log that a restore has lost.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -133,14 +133,14 @@ impl LastRestore {
                 break;
             }
             time = resumed.at;
-            if indexes.end - indexes.start >= MIN_LOSS {
+            if indexes.end - indexes.start >= MIN_LOST_ENTRIES {
                 losses.push(Loss { indexes, after, resumed_at: Some(time) });
             }
         }
         // Two restores with no transaction between them are one loss.
         let last = state.submissions.numbers_before(Position::first_of(self.kept + 1)).next_back();
         let last = last.map_or(self.kept, |last| state.submissions.key(last).index);
-        let first = if self.kept - last >= MIN_LOSS { last } else { self.kept } + 1;
+        let first = if self.kept - last >= MIN_LOST_ENTRIES { last } else { self.kept } + 1;
         losses.push(Loss { indexes: first..self.begins, after: self.lost_after, resumed_at: None });
         losses
     }
@@ -212,7 +212,7 @@ impl LastRestore {
             return true;
         }
         // Without a kept payment, nothing tells when the loss has begun. And the restoring machine's clock may have been ahead.
-        let lost_after = self.unfinished_loss(state, &[], Some(institution));
+        let lost_after = self.unrecovered_since(state, &[], Some(institution));
         let last = self.at.max(lost_after).min(self.resumed_at(state).unwrap_or(self.at)).day();
         let first = if lost_after == Stamp(0) {
             last
@@ -231,7 +231,7 @@ impl LastRestore {
 
     fn is_recent(&self, now: Stamp) -> bool {
         // The machine that has restored the ledger may have had a wrong clock.
-        now <= self.at.max(self.lost_after).plus_ms(UNREPORTED_MS)
+        now <= self.at.max(self.lost_after).plus_ms(DEFAULT_CATCH_UP_MS)
     }
 
     fn is_before(&self, report: Option<Moment>) -> bool {
@@ -240,7 +240,7 @@ impl LastRestore {
 
     /// [`LastRestore::lost_after`], or that of an earlier restore with which one of these provinces or the institution has not
     /// caught up.
-    pub fn unfinished_loss(
+    pub fn unrecovered_since(
         &self,
         state: &State,
         provinces: &[Province],

@@ -83,7 +83,7 @@ pub struct Posting {
 
 /// Everybody whom an event concerns, and the money that it has moved.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Concerned {
+pub struct EventAudience {
     /// The persons. Their areas are concerned, too.
     pub parties: Vec<FeedParty>,
     /// The institution.
@@ -136,8 +136,8 @@ pub fn main_event(events: &[Event]) -> usize {
 
 /// The parties and the postings of each event of a transaction. None if the state lacks a record that the
 /// events name.
-pub fn concerned(state: &State, context: EventContext, events: &[Event]) -> Option<Vec<Concerned>> {
-    let mut all: Vec<Concerned> = Vec::with_capacity(events.len());
+pub fn concerned(state: &State, context: EventContext, events: &[Event]) -> Option<Vec<EventAudience>> {
+    let mut all: Vec<EventAudience> = Vec::with_capacity(events.len());
     for event in events {
         let follows_move = matches!(
             event,
@@ -146,7 +146,7 @@ pub fn concerned(state: &State, context: EventContext, events: &[Event]) -> Opti
                 | Event::WalletActivated { .. }
                 | Event::RelationAccepted { .. }
         );
-        let mut resolver = Resolver { state, context, follows_move, found: Concerned::default() };
+        let mut resolver = Resolver { state, context, follows_move, found: EventAudience::default() };
         resolver.add_event(event, all.last())?;
         all.push(resolver.found);
     }
@@ -160,7 +160,7 @@ struct Resolver<'a> {
     /// True if the event uses the parties' areas after the transaction, because a binding may have moved
     /// them.
     follows_move: bool,
-    found: Concerned,
+    found: EventAudience,
 }
 
 /// The person and the two areas of a transfer.
@@ -172,7 +172,7 @@ struct Transfer {
 
 impl<'a> Resolver<'a> {
     /// Adds the parties and the postings of an event. `previous` has those of the event before it.
-    fn add_event(&mut self, event: &Event, previous: Option<&Concerned>) -> Option<()> {
+    fn add_event(&mut self, event: &Event, previous: Option<&EventAudience>) -> Option<()> {
         use PostingKind::{Credited, Debited, Freed, Funded, PaidOut, Received, Sent, Spent};
         match *event {
             Event::LedgerBegun { .. }
@@ -354,7 +354,7 @@ impl<'a> Resolver<'a> {
             },
             // The preceding event says what was undone. Without one, only the caller is concerned.
             Event::Reversed { .. } => match (previous, self.context.caller) {
-                (Some(undone), _) => self.found = Concerned { postings: Vec::new(), ..undone.clone() },
+                (Some(undone), _) => self.found = EventAudience { postings: Vec::new(), ..undone.clone() },
                 (None, Caller::Institution(institution)) => self.found.institution = Some(institution),
                 (None, caller) => self.found.others.push(caller),
             },

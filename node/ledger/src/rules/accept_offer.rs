@@ -1,6 +1,6 @@
 //! An offer of a quota is accepted.
 
-use super::quota::{Raised, keeps_expiry, raise};
+use super::quota::{RaisedQuota, keeps_expiry, raise};
 use super::{RuleResult, TransactionType, done, ensure, ensure_none, is_agency, offer};
 use crate::command::{Caller, Expiry};
 use crate::decision::{Event, Refusal};
@@ -60,7 +60,7 @@ impl TransactionType for AcceptOffer {
 
         // From here on the acceptance must succeed.
         offer::close(state, offer, OfferState::Accepted);
-        let Raised { unused, expires } = raise(state, relation, amount, expiry, caller);
+        let RaisedQuota { unused, expires } = raise(state, relation, amount, expiry, caller);
         let relation = state.relations.key(relation);
         done(Event::OfferAccepted { offer: self.offer, relation, amount, unused, expires })
     }

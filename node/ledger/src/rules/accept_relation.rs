@@ -49,7 +49,8 @@ impl TransactionType for AcceptRelation {
         let binds_alone = false;
         let candidate = |person| Candidate::known(state, person);
         check_parties(state, &candidate(donor), &candidate(beneficiary), record.kinship, binds_alone)?;
-        let other = release::find_between(state, donor, beneficiary).filter(|other| *other != relation);
+        let other =
+            release::find_relation_between(state, donor, beneficiary).filter(|other| *other != relation);
         let exists = other.is_some_and(|other| state.relations[other].is_live(state.now));
         ensure(!exists, Refusal::RelationExists)?;
         ensure(

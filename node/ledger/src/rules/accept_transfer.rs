@@ -1,6 +1,6 @@
 //! The new agency accepts a transfer.
 
-use super::{RuleResult, TransactionType, calendar, done, insures_now, is_agency, transfer};
+use super::{RuleResult, TransactionType, calendar, done, insures_area_or_pool, is_agency, transfer};
 use crate::command::Caller;
 use crate::decision::Event;
 use crate::id::CaseId;
@@ -21,7 +21,7 @@ impl TransactionType for AcceptTransfer {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        transfer::may_handle(state, self.case, |case| insures_now(state, caller, case.to))
+        transfer::may_handle(state, self.case, |case| insures_area_or_pool(state, caller, case.to))
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {

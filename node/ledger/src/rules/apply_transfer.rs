@@ -43,7 +43,7 @@ impl TransactionType for ApplyTransfer {
         ensure(state.areas.get(to).is_some(), Refusal::AreaUnknown)?;
         let person = state.require_person(id)?;
         let from = state.offices(person).account;
-        let to = state.office_named(person, to);
+        let to = state.resolve_office(person, to);
         let record = &state.persons[person];
         let moves_account_only = is_left_behind(state, person) && to == state.offices(person).insurance;
         let checked =
@@ -59,7 +59,7 @@ impl TransactionType for ApplyTransfer {
         if moves_account_only && state.rule_level() >= level::ACCOUNT_TRANSFER_KEEPS_AID {
             release::end_given(state, person, ReleaseCause::Transfer, &mut events);
         } else {
-            release::end_all(state, person, ReleaseCause::Transfer, &mut events);
+            release::end_all_relations(state, person, ReleaseCause::Transfer, &mut events);
         }
         let opened = CaseRecord {
             person,

@@ -9,7 +9,7 @@ use crate::decision::{Event, Refusal};
 use crate::id::{Area, Position, Reference};
 use crate::limits::MAX_MOVES_FOLLOWED;
 use crate::money::Fen;
-use crate::state::{Booked, BookingName, BookingRecord, PersonNo, State};
+use crate::state::{Booked, BookingKey, BookingRecord, PersonNo, State};
 use core::cmp::Reverse;
 
 /// The position of the booking that has used this reference, if there is one.
@@ -21,7 +21,7 @@ use core::cmp::Reverse;
 pub(super) fn find_by_reference(state: &State, person: PersonNo, reference: Reference) -> Option<Position> {
     let person = state.owner(person);
     let account_area = state.account_area(person);
-    let booking_in = |area| state.bookings.get((area, BookingName::Reference(reference)));
+    let booking_in = |area| state.bookings.get((area, BookingKey::Reference(reference)));
     if let Some(booking) = booking_in(account_area) {
         return Some(booking.position);
     }
@@ -78,11 +78,11 @@ pub(super) fn store(
     let at = state.now;
     let area = state.account_area(person);
     let name = match reference {
-        Some(reference) => BookingName::Reference(reference),
-        None if state.bookings.find((area, BookingName::Position(position))).is_some() => {
-            BookingName::Second(position)
+        Some(reference) => BookingKey::Reference(reference),
+        None if state.bookings.find((area, BookingKey::Position(position))).is_some() => {
+            BookingKey::Second(position)
         }
-        None => BookingName::Position(position),
+        None => BookingKey::Position(position),
     };
     let key = (area, name);
     let booking = state.bookings.add(key, BookingRecord { person, booked, amount, position, at });

@@ -74,7 +74,7 @@ pub(super) fn continue_closing(state: &mut State, events: &mut Events) {
     if !period.posted {
         post_obligations(state, month, &mut period);
     }
-    if period.posted && total_and_advance_lines(state, month, &mut period, events) {
+    if period.posted && sum_lines_and_pay_advances(state, month, &mut period, events) {
         finish(state, month, &mut period, events);
     }
     state.periods.set(month, period);
@@ -136,7 +136,7 @@ fn post_obligations(state: &mut State, month: Month, period: &mut PeriodRecord) 
 
 /// Adds the next lines to the totals. It advances those between provinces from the fund of the payer's
 /// province, in the order of payer and payee. Returns true after the last line.
-fn total_and_advance_lines(
+fn sum_lines_and_pay_advances(
     state: &mut State,
     month: Month,
     period: &mut PeriodRecord,

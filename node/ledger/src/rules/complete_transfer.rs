@@ -1,6 +1,6 @@
 //! A transfer to another province is completed.
 
-use super::{RuleResult, TransactionType, insures_now, is_agency, transfer};
+use super::{RuleResult, TransactionType, insures_area_or_pool, is_agency, transfer};
 use crate::command::Caller;
 use crate::decision::Events;
 use crate::id::CaseId;
@@ -20,7 +20,7 @@ impl TransactionType for CompleteTransfer {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        transfer::may_handle(state, self.case, |case| insures_now(state, caller, case.to))
+        transfer::may_handle(state, self.case, |case| insures_area_or_pool(state, caller, case.to))
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {

@@ -54,7 +54,7 @@ pub(super) fn credit(
     let account = state.persons[person].account.as_ref().ok_or(Refusal::AccountMissing)?;
     ensure_none(&[reference.and_then(|reference| booking::why_reference_used(state, person, reference))])?;
     ensure(!state.is_externally_held(person), Refusal::AccountOutside)?;
-    ensure(!state.lacks_keeping(account.area.province()), Refusal::KeepingNotChosen)?;
+    ensure(!state.lacks_account_keeping(account.area.province()), Refusal::KeepingNotChosen)?;
     let credited = account.credited.checked_add(amount).ok_or(Refusal::AmountOverflow)?;
     let in_transit = transfer::in_transit(state, person);
 
@@ -66,7 +66,7 @@ pub(super) fn credit(
     }
     let available = account.available;
     if let Some(case) = in_transit {
-        transfer::add_in_transit(state, case, amount, None);
+        transfer::add_to_transit(state, case, amount, None);
     }
     Ok((person, Event::AccountCredited { person: id, amount, available }))
 }

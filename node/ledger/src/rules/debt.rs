@@ -53,12 +53,12 @@ pub(super) fn add(state: &mut State, payment: PaymentNo, recovery: RefundNo, fil
     let refund = &state.refunds[recovery];
     let withdrawn = debt.withdrawn.checked_add(refund.without_cash()).unwrap_or(Fen::MAX);
     let aid = debt.aid.checked_add(refund.aid()).unwrap_or(Fen::MAX);
-    set_within_revision(state, payment, DebtRecord { withdrawn, aid, file, ..debt });
+    store_capped_debt(state, payment, DebtRecord { withdrawn, aid, file, ..debt });
 }
 
 /// Stores a debt. If the bill has revisions, caps the debt at the amount that the bill states, less the
 /// donors' aid and the recoveries still in force.
-fn set_within_revision(state: &mut State, payment: PaymentNo, debt: DebtRecord) {
+fn store_capped_debt(state: &mut State, payment: PaymentNo, debt: DebtRecord) {
     state.debts.set(payment, debt);
     if let Some(revision) = state.revision_of(payment) {
         let aid = state.aid_of(Some(payment), Some(revision));
@@ -81,5 +81,5 @@ pub(super) fn refund(state: &mut State, payment: PaymentNo, amount: Fen) -> Fen 
 pub(super) fn revise(state: &mut State, former: PaymentNo, last: PaymentNo) {
     let Some(debt) = state.debts.get(former).copied() else { return };
     state.debts.remove(former);
-    set_within_revision(state, last, DebtRecord { waived: Fen::ZERO, ..debt });
+    store_capped_debt(state, last, DebtRecord { waived: Fen::ZERO, ..debt });
 }

@@ -3,7 +3,8 @@
 use super::hold::{ensure_no_open_hold, release_expired};
 use super::insurer::{self, Claimant};
 use super::{
-    RuleResult, TransactionType, booking, coverage, done, ensure, insures, insures_now, release, retention,
+    RuleResult, TransactionType, booking, coverage, done, ensure, insures, insures_area_or_pool, release,
+    retention,
 };
 use crate::command::{Caller, Enrolment, Insurance, InsuranceStatus};
 use crate::decision::{Event, Events, Refusal, ReleaseCause};
@@ -39,14 +40,14 @@ impl TransactionType for EnrolPerson {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        *caller == Caller::National || insures_now(state, caller, self.area)
+        *caller == Caller::National || insures_area_or_pool(state, caller, self.area)
     }
 
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
         let &EnrolPerson { person, insurance, area, retired } = self;
         ensure(state.areas.get(area).is_some(), Refusal::AreaUnknown)?;
         if let Some(number) = state.find_person(person) {
-            return EnrolPerson { area: state.office_named(number, area), ..*self }
+            return EnrolPerson { area: state.resolve_office(number, area), ..*self }
                 .enrol_again(state, caller, number);
         }
 
@@ -152,7 +153,7 @@ impl EnrolPerson {
         let previous_areas = state.persons[number].areas();
         let mut events = release_expired(state, expired_holds);
         if ends_relations {
-            release::end_all(state, number, ReleaseCause::InsuranceChange, &mut events);
+            release::end_all_relations(state, number, ReleaseCause::InsuranceChange, &mut events);
         }
         if leaves_money {
             events.extend(booking::return_to_province(state, number));

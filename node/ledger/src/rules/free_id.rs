@@ -1,6 +1,6 @@
 //! An id that was wrong is freed for its true owner.
 
-use super::replace_id::may_change;
+use super::replace_id::may_change_id;
 use super::{ReplaceId, RuleResult, TransactionType, ensure, is_agency};
 use crate::command::Caller;
 use crate::decision::{Event, Events, Refusal};
@@ -28,7 +28,7 @@ impl TransactionType for FreeId {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        may_change(state, caller, self.id)
+        may_change_id(state, caller, self.id)
     }
 
     fn level(&self) -> u16 {
@@ -55,7 +55,7 @@ impl TransactionType for FreeId {
         for event in &mut events {
             event.map_persons(|named| if named == id { new_id } else { named });
         }
-        state.take_id(id);
+        state.unassign_id(id);
         let lost = LostId { position: state.position, id, join_undone: false };
         state.persons[person].change_id_history(|history| history.lost.push(lost));
         state.corrected_persons.add(person);

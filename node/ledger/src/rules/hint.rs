@@ -44,11 +44,11 @@ pub(crate) fn hint(state: &State, caller: &Caller, call: &Call, refusal: Refusal
         }
         (Refusal::ReferenceUsed, _) => used_reference_hint(state, call),
         (Refusal::ClosedHours, Call::SetQuota(_) | Call::FundQuota(_)) => {
-            Some(Hint::From(set_quota::open_from(&state.policy, state.now)))
+            Some(Hint::From(set_quota::next_open_time(&state.policy, state.now)))
         }
         (Refusal::RaisesExhausted, Call::SetQuota(_) | Call::FundQuota(_)) => {
             let tomorrow = state.now.day().next().start();
-            Some(Hint::From(set_quota::open_from(&state.policy, tomorrow)))
+            Some(Hint::From(set_quota::next_open_time(&state.policy, tomorrow)))
         }
         (
             Refusal::AreaClosed,
@@ -70,7 +70,7 @@ pub(crate) fn hint(state: &State, caller: &Caller, call: &Call, refusal: Refusal
         ) => {
             let donor = state.find_person(*donor)?;
             let beneficiary = state.find_person(*beneficiary)?;
-            let existing = release::find_between(state, donor, beneficiary)?;
+            let existing = release::find_relation_between(state, donor, beneficiary)?;
             Some(Hint::Earlier(vec![state.relations.key(existing).0]))
         }
         (Refusal::PersonUnknown, _) if state.rule_level() >= level::UNKNOWN_PARTY_HINTS => {
@@ -78,20 +78,20 @@ pub(crate) fn hint(state: &State, caller: &Caller, call: &Call, refusal: Refusal
         }
         (Refusal::NotCovered, Call::Settle(Settle(spend)) | Call::AuthoriseSpend(AuthoriseSpend(spend))) => {
             let bill = pay::Charge { all_or_nothing: false, ..pay::check_spend(state, spend).ok()? };
-            missing_hint(state, &bill)
+            shortfall_hint(state, &bill)
         }
         (Refusal::NotCovered, Call::PayPremium(premium)) => {
             let bill = pay::Charge { all_or_nothing: false, ..premium.bill(state, caller).ok()? };
-            missing_hint(state, &bill)
+            shortfall_hint(state, &bill)
         }
-        (Refusal::NotCovered, Call::ReviseBill(revision)) => missing_hint(
+        (Refusal::NotCovered, Call::ReviseBill(revision)) => shortfall_hint(
             state,
             &pay::Charge { all_or_nothing: false, ..revision.new_charge(state, caller).ok()? },
         ),
         (Refusal::PremiumDiffers, Call::PayPremium(PayPremium { beneficiary, premium, year, .. })) => {
             let area = state.home_area(state.find_person(*beneficiary)?);
             match pay_premium::tariff(state, area, *premium, *year) {
-                Tariff::Exactly(amount) if pay_premium::may_pay_less(state, caller) => {
+                Tariff::Exactly(amount) if pay_premium::may_pay_below_tariff(state, caller) => {
                     Some(Hint::AtMost(amount))
                 }
                 Tariff::Exactly(amount) => Some(Hint::Exactly(amount)),
@@ -233,7 +233,7 @@ fn largest_correction(state: &State, call: &Call) -> Option<Fen> {
 }
 
 /// The amount that accounts and quotas cannot pay.
-fn missing_hint(state: &State, bill: &pay::Charge) -> Option<Hint> {
+fn shortfall_hint(state: &State, bill: &pay::Charge) -> Option<Hint> {
     let pay::Plan { cash, skipped, .. } = pay::plan(state, bill).ok()?;
     Some(Hint::Missing(cash, skipped))
 }

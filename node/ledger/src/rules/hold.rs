@@ -102,7 +102,7 @@ pub(super) fn resolve(state: &mut State, hold: HoldNo, amount: Fen, final_state:
     }
     let own_freed = less(record.own, own);
     let beneficiary = &mut state.persons[record.beneficiary];
-    beneficiary.hold_resolved();
+    beneficiary.decrement_open_holds();
     if !record.own.is_zero() {
         let account = beneficiary.account_mut();
         account.spend_held(own);
@@ -154,7 +154,7 @@ fn resolve_leg(state: &mut State, hold: &HoldRecord, leg: &HeldLeg, amount: Fen)
 
     let area = state.account_area(donor);
     let donor = &mut state.persons[donor];
-    donor.hold_resolved();
+    donor.decrement_open_holds();
     let account = donor.account_mut();
     account.spend_frozen(amount);
     if !to_quota {

@@ -1,6 +1,6 @@
 //! Quota of the first wallet (医保钱包 1.0) is imported.
 
-use super::quota::{Raised, raise};
+use super::quota::{RaisedQuota, raise};
 use super::{
     RuleResult, TransactionType, done, ensure, ensure_none, is_agency, keeps_donor_account, why_suspended,
 };
@@ -74,7 +74,7 @@ pub(super) fn freeze(state: &mut State, caller: &Caller, relation: RelationNo, a
     account.freeze(amount);
     let available = account.available;
     let raised = state.relations[relation].raised;
-    let Raised { unused, .. } = raise(state, relation, amount, Expiry::Keep, caller);
+    let RaisedQuota { unused, .. } = raise(state, relation, amount, Expiry::Keep, caller);
     if state.rule_level() >= level::IMPORT_WITHOUT_OPENING {
         // An import is not a raise. The audit checks that the areas were open at the last raise.
         state.relations[relation].raised = raised;

@@ -4,7 +4,7 @@
 //! This file defines no transaction type. `EnrolPerson` and `ProposeRelation` consult the table of rights,
 //! and the rule book prints it. The loader of exports uses the ranking.
 
-use super::{insures_now, release};
+use super::{insures_area_or_pool, release};
 use crate::command::{Caller, Enrolment, Insurance, InsuranceStatus};
 use crate::id::Area;
 use crate::level;
@@ -111,7 +111,7 @@ pub fn gap_end(state: &State, person: PersonNo) -> Option<Stamp> {
 }
 
 /// Records when a gap between jobs begins. Call it before setting `status`.
-pub(super) fn note_gap(state: &mut State, person: PersonNo, status: InsuranceStatus) {
+pub(super) fn record_gap_start(state: &mut State, person: PersonNo, status: InsuranceStatus) {
     let record = &state.persons[person];
     if state.rule_level() < level::GAPS_KEEP_RELATIONS || record.insurance != Insurance::Employee {
         return;
@@ -220,7 +220,7 @@ impl Claimant {
         match caller {
             Caller::National => Claimant::Nation,
             Caller::Person(_) => Claimant::App,
-            _ if insures_now(state, caller, state.persons[person].area) => Claimant::Insurer,
+            _ if insures_area_or_pool(state, caller, state.persons[person].area) => Claimant::Insurer,
             _ => Claimant::OtherAgency,
         }
     }
@@ -230,7 +230,7 @@ impl Claimant {
 pub(super) fn may_replace(state: &State, caller: &Caller, person: PersonNo, named: Enrolment) -> bool {
     let record = &state.persons[person];
     let is_other_kind = named.insurance != record.insurance;
-    let is_other_area = state.office_named(person, named.area) != state.offices(person).insurance;
+    let is_other_area = state.resolve_office(person, named.area) != state.offices(person).insurance;
     if is_other_area && state.rule_level() >= level::INSURANCE_ORDER {
         let must_move = !is_other_kind && continues_as_move(state, person, named.area);
         if must_move && *caller != Caller::National && has_relation(state, person) {

@@ -24,15 +24,19 @@ pub(super) fn ensure_unpaid(state: &State, spend: &Spend) -> RuleResult<()> {
 /// The payment or hold that claims the same bill, or else the payment of that bill that is cancelled at a
 /// platform or was recovered.
 pub(super) fn earlier_claim(state: &State, spend: &Spend) -> Option<Position> {
-    taken_by(state, spend.institution, spend.invoice.as_deref())
+    claiming_or_blocking_payment(state, spend.institution, spend.invoice.as_deref())
 }
 
-fn taken_by(state: &State, institution: Institution, invoice: Option<&Invoice>) -> Option<Position> {
-    claims(state, institution, invoice).next().or_else(|| barred_by(state, institution, invoice))
+fn claiming_or_blocking_payment(
+    state: &State,
+    institution: Institution,
+    invoice: Option<&Invoice>,
+) -> Option<Position> {
+    claims(state, institution, invoice).next().or_else(|| blocking_payment(state, institution, invoice))
 }
 
 /// The cancelled or recovered payment of a bill. A late retry must not pay that bill again (rule `reversal-cancellation`).
-fn barred_by(state: &State, institution: Institution, invoice: Option<&Invoice>) -> Option<Position> {
+fn blocking_payment(state: &State, institution: Institution, invoice: Option<&Invoice>) -> Option<Position> {
     let payment = last_payments(state, institution, invoice)
         .find(|payment| state.payments[*payment].is_cancelled() || is_recovered(state, *payment))?;
     Some(state.payments.key(payment).0)
@@ -173,7 +177,7 @@ pub(super) fn record_cancellation(
 ) {
     let invoice = Invoice { bill: Some(name), ..Invoice::default() };
     let is_taken = if state.rule_level() >= level::BILLS_STAY_TAKEN {
-        taken_by(state, institution, Some(&invoice)).is_some()
+        claiming_or_blocking_payment(state, institution, Some(&invoice)).is_some()
     } else {
         claims(state, institution, Some(&invoice)).next().is_some()
     };

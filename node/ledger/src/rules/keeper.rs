@@ -57,7 +57,7 @@ pub(crate) fn ensure_keeper(state: &State, caller: &Caller, call: &Call) -> Rule
 impl Call {
     /// True if the request claims that a book has frozen money. The contract knows no certificates, so nodes
     /// must ensure that only systems, not staff, send it.
-    pub fn vouches_for_book(&self) -> bool {
+    pub fn claims_frozen_money(&self) -> bool {
         match self {
             Call::FundQuota(_) | Call::FundApplication(_) => true,
             Call::SetCoverage(payload) => payload.covered,
@@ -75,13 +75,13 @@ impl Call {
     }
 
     /// The rule level from which nodes take this request from systems only, and not from staff.
-    pub fn needs_system_from(&self, caller: &Caller) -> Option<u16> {
+    pub fn staff_barred_from_level(&self, caller: &Caller) -> Option<u16> {
         match self {
             Call::ReviseBill(payload) if payload.premium.is_some() => Some(level::TARIFFS_BIND),
             Call::MoveWithinProvince(payload) if *caller == Caller::Agency(payload.to) => {
                 Some(level::NEW_JOB_IS_A_MOVE)
             }
-            _ => self.vouches_for_book().then_some(level::STAFF_DO_NOT_FUND),
+            _ => self.claims_frozen_money().then_some(level::STAFF_DO_NOT_FUND),
         }
     }
 }

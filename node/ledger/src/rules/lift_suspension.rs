@@ -81,7 +81,7 @@ impl LiftSuspension {
     fn may_lift(&self, state: &State, caller: &Caller, suspension: &Suspension) -> bool {
         match suspension.by {
             Some(Caller::Agency(area)) => {
-                *caller == Caller::National || super::insures_now(state, caller, area)
+                *caller == Caller::National || super::insures_area_or_pool(state, caller, area)
             }
             Some(by) => *caller == by || *caller == Caller::National,
             None => supervises(state, caller, &self.party),

@@ -45,7 +45,7 @@ impl TransactionType for MergeArea {
         ensure(pool != area || planned.is_some(), Refusal::SameArea)?;
         ensure(pool.province() == area.province(), Refusal::OtherProvince)?;
         if state.rule_level() >= level::MERGERS_KEEP_OFFICES {
-            self.ensure_aid_goes_on(state)?;
+            self.ensure_aid_continues(state)?;
         }
 
         // From here on the merger must succeed.
@@ -60,7 +60,7 @@ impl TransactionType for MergeArea {
 
 impl MergeArea {
     /// Refuses unless the pool will allow, on the first day, all aid that the area would.
-    fn ensure_aid_goes_on(&self, state: &State) -> RuleResult<()> {
+    fn ensure_aid_continues(&self, state: &State) -> RuleResult<()> {
         let start = self.month.start();
         let allowed = |area| {
             let record = state.areas.get(area).expect("both areas are registered");

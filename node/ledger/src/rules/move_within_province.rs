@@ -39,7 +39,7 @@ impl TransactionType for MoveWithinProvince {
         let person = state.require_person(id)?;
         let record = &state.persons[person];
         let from = state.offices(person).insurance;
-        let to = state.office_named(person, to);
+        let to = state.resolve_office(person, to);
         ensure_none(&[record.why_not_insured()])?;
         let expired_holds = ensure_no_open_hold(state, person)?;
         ensure(from != to, Refusal::SameArea)?;

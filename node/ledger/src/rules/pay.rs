@@ -245,7 +245,7 @@ fn plan_legs(state: &State, bill: &Charge, plan: &mut Plan, remaining: &mut Fen)
         let area = state.effective_area(donor.paying_area());
         let mut spendable = spendable(state, relation);
         if let Some(replaced) = bill.replaces {
-            let returning = refunding::returning_to_quota(state, replaced, relation);
+            let returning = refunding::refundable_to_quota(state, replaced, relation);
             spendable = spendable.checked_add(returning).expect("no more than the quota has had");
         }
         let amount = spendable.min(*remaining);
@@ -300,11 +300,11 @@ pub(crate) fn why_quota_empty(state: &State, relation: &RelationRecord) -> Optio
 pub(super) fn spendable(state: &State, relation: RelationNo) -> Fen {
     let record = &state.relations[relation];
     let Some(direct) = &record.direct else {
-        return if record.is_expired(state.now) { Fen::ZERO } else { state.quota_for(relation, None) };
+        return if record.is_expired(state.now) { Fen::ZERO } else { state.unclaimed_quota(relation, None) };
     };
     let donor = &state.persons[record.donor];
     let floor = state.area_terms(donor.paying_area()).floor;
-    let promised = state.promised_direct_aid(relation, state.month, None);
+    let promised = state.direct_aid_awaiting_platform(relation, state.month, None);
     direct.spendable(state.month, donor.spendable_balance(state.now), floor, promised).min(record.headroom())
 }
 
@@ -406,7 +406,7 @@ fn freeze_direct_aid(state: &mut State, relation: RelationNo, donor: PersonNo, a
             direct.switch_to_month(month, first_open_month);
         }
     }
-    state.note_direct_limit(relation);
+    state.record_direct_limit(relation);
     state.relations[relation].draw_direct(amount, month);
     state.persons[donor].account_mut().freeze(amount);
 }

@@ -47,8 +47,9 @@ impl TransactionType for PayPremium {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        let is_relative_or_counter =
-            || acts_for(state, caller, self.beneficiary) || self.relation_of(state, caller).is_some();
+        let is_relative_or_counter = || {
+            acts_for(state, caller, self.beneficiary) || self.caller_donor_relation(state, caller).is_some()
+        };
         self.permits(caller)
             || state.rule_level() >= level::PREMIUMS_FOR_RELATIVES && is_relative_or_counter()
     }
@@ -71,7 +72,7 @@ impl TransactionType for PayPremium {
 
 impl PayPremium {
     /// The active relation in which the caller is the beneficiary's donor.
-    fn relation_of(&self, state: &State, caller: &Caller) -> Option<RelationNo> {
+    fn caller_donor_relation(&self, state: &State, caller: &Caller) -> Option<RelationNo> {
         let Caller::Person(id) = *caller else { return None };
         let donor = state.find_person(id)?;
         let beneficiary = &state.persons[state.find_person(self.beneficiary)?];
@@ -100,7 +101,7 @@ impl PayPremium {
         ensure(state.premium_paid(beneficiary, premium, year).is_none(), Refusal::PremiumPaid)?;
         if let Tariff::Exactly(price) = tariff {
             ensure(
-                amount == price || amount < price && may_pay_less(state, caller),
+                amount == price || amount < price && may_pay_below_tariff(state, caller),
                 Refusal::PremiumDiffers,
             )?;
         }
@@ -110,7 +111,7 @@ impl PayPremium {
             !is_unconfirmed || state.rule_level() < level::PREMIUM_NEEDS_INSURER,
             Refusal::InsuranceProvisional,
         )?;
-        let only_relation = self.relation_of(state, caller);
+        let only_relation = self.caller_donor_relation(state, caller);
         let must_cover =
             is_from_app || only_relation.is_some() && state.rule_level() >= level::DONOR_PAYS_WHOLE_PREMIUM;
         Ok(Charge {
@@ -132,7 +133,7 @@ impl PayPremium {
 }
 
 /// True for an agency, which knows the person's subsidies.
-pub(super) fn may_pay_less(state: &State, caller: &Caller) -> bool {
+pub(super) fn may_pay_below_tariff(state: &State, caller: &Caller) -> bool {
     is_agency(caller) && state.rule_level() >= level::PREMIUMS_NEED_TARIFF
 }
 

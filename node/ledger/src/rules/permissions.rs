@@ -23,7 +23,7 @@ pub(super) fn insures(caller: &Caller, area: Area) -> bool {
 }
 
 /// True if the caller insures people in this area, or in the pool into which it was merged (rule `area-merger`).
-pub(super) fn insures_now(state: &State, caller: &Caller, area: Area) -> bool {
+pub(super) fn insures_area_or_pool(state: &State, caller: &Caller, area: Area) -> bool {
     state.agencies_of(area).into_iter().any(|area| insures(caller, area))
 }
 
@@ -34,7 +34,9 @@ pub(super) fn is_person(state: &State, caller: &Caller, person: Person) -> bool 
 
 /// True if the person is insured with the caller.
 pub(super) fn is_insurer_of(state: &State, caller: &Caller, person: Person) -> bool {
-    state.find_person(person).is_some_and(|person| insures_now(state, caller, state.persons[person].area))
+    state
+        .find_person(person)
+        .is_some_and(|person| insures_area_or_pool(state, caller, state.persons[person].area))
 }
 
 /// True if the caller keeps the person's account. A resident's account may be in another area than
@@ -45,7 +47,7 @@ pub(super) fn keeps_account_of(state: &State, caller: &Caller, person: Person) -
 
 /// Like `keeps_account_of`, but takes a record number.
 pub(super) fn keeps_account(state: &State, caller: &Caller, person: PersonNo) -> bool {
-    insures_now(state, caller, state.persons[person].paying_area())
+    insures_area_or_pool(state, caller, state.persons[person].paying_area())
 }
 
 /// True if the caller is this person, or the agency that insures the person.

@@ -6,7 +6,7 @@ use crate::command::{Premium, Tariff};
 use crate::decision::{Hint, Refusal};
 use crate::id::Area;
 use crate::level;
-use crate::limits::MAX_STANDING_PREMIUMS;
+use crate::limits::MAX_UNREFUNDED_PREMIUMS;
 use crate::money::{Fen, Sum};
 use crate::state::{PaymentNo, PersonNo, State};
 use alloc::vec::Vec;
@@ -25,11 +25,11 @@ pub(super) struct PremiumClaim {
 
 impl PremiumClaim {
     /// The other payments of the premium that count against the tariff: those to the same province, or all of
-    /// them once there are `MAX_STANDING_PREMIUMS`.
+    /// them once there are `MAX_UNREFUNDED_PREMIUMS`.
     fn rivals(&self, state: &State) -> Vec<PaymentNo> {
-        let standing = state.standing_premiums(self.person, self.premium, self.year);
+        let standing = state.unrefunded_premiums(self.person, self.premium, self.year);
         let mut others: Vec<PaymentNo> = standing.filter(|other| Some(*other) != self.last).collect();
-        if others.len() < MAX_STANDING_PREMIUMS {
+        if others.len() < MAX_UNREFUNDED_PREMIUMS {
             others.retain(|other| state.payments[*other].area.province() == self.area.province());
         }
         others.sort_unstable();
@@ -62,7 +62,7 @@ impl PremiumClaim {
         let fits = match self.tariff(state) {
             Tariff::NotOffered => return Err(Refusal::PremiumNotOffered),
             Tariff::AnyAmount => rivals.is_empty(),
-            Tariff::Exactly(price) => total <= Sum::from(price) && rivals.len() < MAX_STANDING_PREMIUMS,
+            Tariff::Exactly(price) => total <= Sum::from(price) && rivals.len() < MAX_UNREFUNDED_PREMIUMS,
         };
         ensure(fits, if rivals.is_empty() { Refusal::PremiumDiffers } else { Refusal::PremiumPaid })
     }

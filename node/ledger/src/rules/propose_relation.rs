@@ -2,7 +2,8 @@
 
 use super::candidate::{Candidate, enrol_provisionally};
 use super::{
-    RuleResult, TransactionType, acts_for, changeover, ensure, ensure_none, insures_now, is_agency, release,
+    RuleResult, TransactionType, acts_for, changeover, ensure, ensure_none, insures_area_or_pool, is_agency,
+    release,
 };
 use crate::codec;
 use crate::command::{Caller, DirectLimits, Enrolment, Insurance, Kinship, KinshipScope};
@@ -104,7 +105,7 @@ impl TransactionType for ProposeRelation {
 
 /// True if the caller is this person, or the agency that insures the person or is named as the insurer.
 fn acts_for_candidate(state: &State, caller: &Caller, person: Person, enrolment: Option<Enrolment>) -> bool {
-    let is_named = enrolment.is_some_and(|enrolment| insures_now(state, caller, enrolment.area));
+    let is_named = enrolment.is_some_and(|enrolment| insures_area_or_pool(state, caller, enrolment.area));
     acts_for(state, caller, person) || is_named && state.find_person(person).is_none()
 }
 
@@ -142,7 +143,7 @@ impl ProposeRelation {
         events: &mut Events,
     ) -> RelationNo {
         let by_donor = acts_for(state, caller, self.donor);
-        if let Some(ended) = release::find_between(state, donor, beneficiary) {
+        if let Some(ended) = release::find_relation_between(state, donor, beneficiary) {
             release::end_or_close(state, ended, ReleaseCause::Changeover, None, events);
         }
         if self.direct.is_some() {
@@ -199,13 +200,13 @@ pub(super) struct Parties {
 
 /// The relation of two parties that is active or proposed. A new person has none.
 fn relation_between(state: &State, donor: &Candidate, beneficiary: &Candidate) -> Option<RelationNo> {
-    release::find_between(state, donor.number?, beneficiary.number?)
+    release::find_relation_between(state, donor.number?, beneficiary.number?)
 }
 
 /// The relation or proposal of two parties that will end because the request moves the donor.
 fn ended_by_move(state: &State, donor: &Candidate, beneficiary: &Candidate) -> Option<RelationNo> {
     let moved = state.find_person(donor.enrolment.as_ref()?.person)?;
-    release::find_between(state, moved, beneficiary.number?)
+    release::find_relation_between(state, moved, beneficiary.number?)
 }
 
 /// Checks that these two persons may have a relation. Other relations between them are not checked here.

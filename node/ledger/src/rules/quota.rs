@@ -12,7 +12,7 @@ use crate::stamp::Stamp;
 use crate::state::{GrantRecord, RelationNo, State};
 
 /// A quota after a raise.
-pub(super) struct Raised {
+pub(super) struct RaisedQuota {
     pub unused: Fen,
     pub expires: Option<Stamp>,
 }
@@ -32,7 +32,7 @@ pub(super) fn raise(
     amount: Fen,
     expiry: Expiry,
     caller: &Caller,
-) -> Raised {
+) -> RaisedQuota {
     let record = &mut state.relations[relation];
     let previous_expiry = record.expires;
     record.limit =
@@ -47,7 +47,7 @@ pub(super) fn raise(
         Expiry::At(at) => Some(at),
     };
     let donor = record.donor;
-    let raised = Raised { unused: record.unused, expires: record.expires };
+    let raised = RaisedQuota { unused: record.unused, expires: record.expires };
 
     if let Some(at) = previous_expiry {
         state.quotas_by_expiry.remove((at, relation));
@@ -73,7 +73,7 @@ pub(super) fn expire(state: &mut State, relation: RelationNo, events: &mut Event
     let expires = record.expires;
     state.persons[donor].account_mut().unfreeze(returned);
     state.add_reclaimable(relation, returned);
-    retention::follow_release(state, relation, returned);
+    retention::move_retained_to_account(state, relation, returned);
     if let Some(at) = expires {
         state.quotas_by_expiry.remove((at, relation));
     }

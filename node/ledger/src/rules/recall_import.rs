@@ -54,8 +54,8 @@ impl TransactionType for RecallImport {
         let account = state.persons[donor].account_mut();
         account.unfreeze(amount);
         let available = account.available;
-        if !is_unfrozen(state, &state.persons[donor]) {
-            retention::follow_reduction(state, relation, amount);
+        if !may_be_unfrozen_in_book(state, &state.persons[donor]) {
+            retention::update_after_reduction(state, relation, amount);
         }
         let unused = state.relations[relation].unused;
         let reduced = Event::QuotaReduced { relation: id, amount, unused, available };
@@ -65,7 +65,7 @@ impl TransactionType for RecallImport {
 
 /// True if the book may never have frozen the recalled money. Retaining it in place of a spent refund would
 /// keep the account uncovered. False while a cancellation is unanswered, whose money must stay retained.
-fn is_unfrozen(state: &State, donor: &PersonRecord) -> bool {
+fn may_be_unfrozen_in_book(state: &State, donor: &PersonRecord) -> bool {
     state.rule_level() >= level::UNCOVERED_RECALLS
         && state.is_uncovered(donor)
         && !donor.retentions(state.now).any(|retention| retention.unanswered)

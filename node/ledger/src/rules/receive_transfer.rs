@@ -1,6 +1,6 @@
 //! The new agency has received the balance of a transfer.
 
-use super::{RuleResult, TransactionType, coverage, insures_now, is_agency, transfer};
+use super::{RuleResult, TransactionType, coverage, insures_area_or_pool, is_agency, transfer};
 use crate::command::Caller;
 use crate::decision::Event;
 use crate::id::CaseId;
@@ -21,7 +21,7 @@ impl TransactionType for ReceiveTransfer {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        transfer::may_handle(state, self.case, |case| insures_now(state, caller, case.to))
+        transfer::may_handle(state, self.case, |case| insures_area_or_pool(state, caller, case.to))
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {

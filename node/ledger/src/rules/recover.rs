@@ -1,7 +1,7 @@
 //! The payee's agency takes a payment back (追回).
 
-use super::refunding::{RefundKind, RefundWindow, refund_as};
-use super::{RuleResult, TransactionType, ensure, insures_now, is_agency, retention};
+use super::refunding::{RefundKind, RefundWindow, refund_with_kind};
+use super::{RuleResult, TransactionType, ensure, insures_area_or_pool, is_agency, retention};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::{FileNumber, PaymentId};
@@ -33,7 +33,7 @@ impl TransactionType for Recover {
         state
             .payments
             .get(self.payment)
-            .map_or(state.is_in_future(self.payment.0), |paid| insures_now(state, caller, paid.area))
+            .map_or(state.is_in_future(self.payment.0), |paid| insures_area_or_pool(state, caller, paid.area))
     }
 
     fn level(&self) -> u16 {
@@ -46,7 +46,7 @@ impl TransactionType for Recover {
         let payment = state.payments.find(id).ok_or(Refusal::PaymentUnknown)?;
         let refund = state.refunds.next_number();
         let kind = kind(state, &state.payments[payment]);
-        let refunded = refund_as(state, payment, amount, RefundWindow::Ignored, kind)?;
+        let refunded = refund_with_kind(state, payment, amount, RefundWindow::Ignored, kind)?;
         retention::begin_for_request(state);
         state.refunds[refund].recovery = Some(Box::new(Recovery { by: *caller, file, withdrawn: None }));
         Ok([refunded, Event::Recovered { payment: id, file }].into_iter().collect())

@@ -50,7 +50,7 @@ impl TransactionType for ReduceQuota {
         let account = state.persons[donor].account_mut();
         account.unfreeze(amount);
         let available = account.available;
-        retention::follow_reduction(state, relation, amount);
+        retention::update_after_reduction(state, relation, amount);
         done(Event::QuotaReduced { relation: self.relation, amount, unused, available })
     }
 }

@@ -32,7 +32,7 @@ pub(super) fn refund_payment(
     amount: Option<Fen>,
     window: RefundWindow,
 ) -> RuleResult<Event> {
-    refund_as(state, payment, amount, window, RefundKind::Ordinary)
+    refund_with_kind(state, payment, amount, window, RefundKind::Ordinary)
 }
 
 /// Which parts of a payment a refund takes, and where a donor's part goes.
@@ -62,7 +62,7 @@ impl RefundKind {
 }
 
 /// Like [`refund_payment`], for any kind of refund.
-pub(super) fn refund_as(
+pub(super) fn refund_with_kind(
     state: &mut State,
     payment: PaymentNo,
     amount: Option<Fen>,
@@ -232,14 +232,16 @@ fn split(record: &PaymentRecord, amount: Fen, kind: RefundKind) -> Split {
 /// True if a refund of this amount can return to the relation's quota. The used quota may be too small,
 /// because it does not include money that was taken from the account to undo a refund (rule
 /// `reversal-of-refund`).
-fn quota_takes(state: &State, relation: RelationNo, amount: Fen) -> bool {
+fn can_refund_to_quota(state: &State, relation: RelationNo, amount: Fen) -> bool {
     state.accepts_refunds(relation) && state.relations[relation].used >= amount
 }
 
 /// What the refund of a whole payment would return to a quota.
-pub(super) fn returning_to_quota(state: &State, payment: PaymentNo, relation: RelationNo) -> Fen {
+pub(super) fn refundable_to_quota(state: &State, payment: PaymentNo, relation: RelationNo) -> Fen {
     let leg = state.payments[payment].legs.iter().find(|leg| leg.relation == relation);
-    leg.map(Leg::unrefunded).filter(|amount| quota_takes(state, relation, *amount)).unwrap_or_default()
+    leg.map(Leg::unrefunded)
+        .filter(|amount| can_refund_to_quota(state, relation, *amount))
+        .unwrap_or_default()
 }
 
 /// Returns money to the quota if it can take it, and otherwise to the donor's account. In that
@@ -252,7 +254,7 @@ fn refund_leg(
     kind: RefundKind,
 ) -> Destination {
     let donor = state.relations[leg.relation].donor;
-    if kind != RefundKind::Ordinary || !quota_takes(state, leg.relation, amount) {
+    if kind != RefundKind::Ordinary || !can_refund_to_quota(state, leg.relation, amount) {
         state.add_reclaimable(leg.relation, amount);
         state.relations[leg.relation].uncount_direct_use(amount, record.authorised.month());
         return refund_to_account(state, record.usage, leg.area, donor, amount);
@@ -274,7 +276,7 @@ fn refund_to_account(
 ) -> Destination {
     let person = state.owner(person);
     if let Some(case) = transfer::in_transit(state, person) {
-        transfer::add_in_transit(state, case, amount, Some((paying_area, usage)));
+        transfer::add_to_transit(state, case, amount, Some((paying_area, usage)));
         return Destination::Transit(case);
     }
     state.persons[person].account_mut().restore(amount);

@@ -39,7 +39,7 @@ impl TransactionType for RegisterDeath {
         if let Some(case) = state.persons[person].transfer {
             transfer::end(state, case, &mut events);
         }
-        release::end_all(state, person, ReleaseCause::Death, &mut events);
+        release::end_all_relations(state, person, ReleaseCause::Death, &mut events);
         let before = core::mem::replace(&mut state.persons[person].status, InsuranceStatus::Deceased);
         let is_dated = state.rule_level() >= level::DEATH_DATES;
         let death = if is_dated { Some(Death { day: state.now.day(), before }) } else { None };

@@ -77,7 +77,7 @@ pub(super) fn end_relation(
     let unused = record.release_unused();
     state.add_reclaimable(relation, unused);
     // Retained money returns without delay, so that its refund can still be undone.
-    let retained = retention::follow_release(state, relation, unused);
+    let retained = retention::move_retained_to_account(state, relation, unused);
     let at_once = if is_delayed { retained } else { unused };
     let delayed = unused.checked_sub(at_once).expect("no more is retained than was unused");
     // Unfreezing zero changes no figure, but it puts the donor's record into the digest.
@@ -124,7 +124,12 @@ pub(super) fn end_or_close(
 
 /// Ends all relations and proposals of a person, both as donor and as beneficiary. If there are too
 /// many for one step, the person's record is marked as `releasing`, and ticks end the rest.
-pub(super) fn end_all(state: &mut State, person: PersonNo, cause: ReleaseCause, events: &mut Events) {
+pub(super) fn end_all_relations(
+    state: &mut State,
+    person: PersonNo,
+    cause: ReleaseCause,
+    events: &mut Events,
+) {
     return_all_delayed(state, person, events);
     let BatchResult { has_more, .. } = end_batch(state, person, cause, events);
     if has_more {
@@ -142,7 +147,7 @@ pub(super) fn end_given(state: &mut State, donor: PersonNo, cause: ReleaseCause,
     let given = state.relations_by_donor.range((donor, RecordNo::MIN)..=(donor, RecordNo::MAX));
     let given: Vec<RelationNo> = given.map(|(_, relation)| relation).take(RELEASES_PER_STEP + 1).collect();
     if given.len() > RELEASES_PER_STEP {
-        return end_all(state, donor, cause, events);
+        return end_all_relations(state, donor, cause, events);
     }
     return_all_delayed(state, donor, events);
     for relation in given {
@@ -219,7 +224,11 @@ fn finish_releasing(state: &mut State, person: PersonNo) {
 
 /// The relation between these two persons that is active or proposed. It may be a proposal that has
 /// lapsed and was not removed by a tick yet.
-pub(super) fn find_between(state: &State, donor: PersonNo, beneficiary: PersonNo) -> Option<RelationNo> {
+pub(super) fn find_relation_between(
+    state: &State,
+    donor: PersonNo,
+    beneficiary: PersonNo,
+) -> Option<RelationNo> {
     let range = (beneficiary, RecordNo::MIN)..=(beneficiary, RecordNo::MAX);
     let proposed = state.proposals_by_beneficiary.range(range).map(|(_, relation)| relation);
     let mut relations = state.persons[beneficiary].donors.iter().copied().chain(proposed);

@@ -34,7 +34,7 @@ impl TransactionType for ReplaceId {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        may_change(state, caller, self.person)
+        may_change_id(state, caller, self.person)
     }
 
     fn level(&self) -> u16 {
@@ -57,7 +57,7 @@ impl TransactionType for ReplaceId {
         let person = state.owner(person);
         let position = state.position;
         if known.is_none() {
-            state.give_id(new_id, person);
+            state.assign_id(new_id, person);
         }
         if state.current_id(person) != new_id {
             state.persons[person].change_life(|life| life.ids.push((position, new_id)));
@@ -79,7 +79,7 @@ impl ReplaceId {
     ) -> RuleResult<Join> {
         // A former id of somebody else is never given away.
         ensure(
-            may_change(state, caller, self.new_id) && state.current_id(other) == self.new_id,
+            may_change_id(state, caller, self.new_id) && state.current_id(other) == self.new_id,
             Refusal::PersonEnrolled,
         )?;
         let both = [&state.persons[person], &state.persons[other]];
@@ -123,7 +123,7 @@ fn standing(record: &PersonRecord) -> Standing {
 }
 
 /// True if the caller may change the person's id.
-pub(super) fn may_change(state: &State, caller: &Caller, person: Person) -> bool {
+pub(super) fn may_change_id(state: &State, caller: &Caller, person: Person) -> bool {
     *caller == Caller::National || is_insurer_of(state, caller, person)
 }
 
@@ -160,7 +160,7 @@ impl Join {
     fn apply(self, state: &mut State) -> Events {
         let Join { absorbed, survivor, expired_holds } = self;
         let mut events = release_expired(state, expired_holds);
-        release::end_all(state, absorbed, ReleaseCause::InsuranceChange, &mut events);
+        release::end_all_relations(state, absorbed, ReleaseCause::InsuranceChange, &mut events);
 
         // Refunds of its payments will reach the other account, so their credits go there, too.
         if let Some(account) = state.persons[absorbed].account {

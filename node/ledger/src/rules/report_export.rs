@@ -71,7 +71,7 @@ impl TransactionType for ReportExport {
 
         // From here on the report must succeed.
         let written_at = self.written_at.min(state.now);
-        state.note_export(*caller, table, own.map_or(written_at, |own| own.max(written_at)));
+        state.record_export_success(*caller, table, own.map_or(written_at, |own| own.max(written_at)));
         if let Some(file) = file {
             state.export_files.set(file, newest.map_or(written_at, |newest| newest.max(written_at)));
         }

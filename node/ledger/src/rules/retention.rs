@@ -3,7 +3,7 @@
 //! fail.
 //!
 //! `Refund`, `Recover`, `ReviseBill` and `TrackCancellation` begin retentions. `Tick` and `undo_refund` end
-//! them. All code that returns unused quota to its donor calls [`follow_release`].
+//! them. All code that returns unused quota to its donor calls [`move_retained_to_account`].
 
 use super::{RuleResult, ensure};
 use crate::decision::{Event, Events, Refusal, Retained};
@@ -69,7 +69,7 @@ fn parts(state: &State, refund: RefundNo) -> Vec<Part> {
 }
 
 /// The persons whose accounts currently retain a part of a refund. The list may have duplicates.
-fn retainers(state: &State, refund: RefundNo) -> Vec<PersonNo> {
+fn retaining_persons(state: &State, refund: RefundNo) -> Vec<PersonNo> {
     let retains = |owner: &PersonNo| {
         state.persons[*owner].retentions(state.now).any(|retention| retention.refund == refund)
     };
@@ -77,19 +77,19 @@ fn retainers(state: &State, refund: RefundNo) -> Vec<PersonNo> {
 }
 
 /// Updates the `unanswered` flag of a payment's retentions, after a cancellation step or a reversal.
-pub(super) fn follow_cancellations(state: &mut State, payment: PaymentNo) {
+pub(super) fn update_unanswered_flags(state: &mut State, payment: PaymentNo) {
     let record = &state.payments[payment];
     let Some(refund) = record.cancellations.as_ref().and_then(|cancellations| cancellations.refund) else {
         return;
     };
     let unanswered = record.awaits_platform();
     let now = state.now;
-    for owner in retainers(state, refund) {
+    for owner in retaining_persons(state, refund) {
         let is_part = |retention: &Retention| retention.refund == refund && retention.is_in_force(now);
         let mut parts = state.persons[owner].retentions(now).filter(|retention| is_part(retention));
         // The money may have been spent while the cancellation was confirmed. It must not claim another
         // cancellation's money instead.
-        let may_claim = state.rule_level() < level::CLAIMS_NEED_MONEY
+        let may_claim = state.rule_level() < level::CANCELLATION_SKIPS_SPENT_MONEY
             || parts.all(|part| part.unanswered || is_there(state, owner, part));
         drop(parts);
         state.change_retentions(owner, |retentions| {
@@ -102,13 +102,15 @@ pub(super) fn follow_cancellations(state: &mut State, payment: PaymentNo) {
 /// True if the account and the quota still have all of a retention's money, on top of what unanswered
 /// cancellations claim.
 fn is_there(state: &State, owner: PersonNo, retention: &Retention) -> bool {
-    retention.in_account <= state.persons[owner].balance_for(None, state.now)
-        && retention.relation.is_none_or(|relation| retention.in_quota <= state.quota_for(relation, None))
+    retention.in_account <= state.persons[owner].unclaimed_balance(None, state.now)
+        && retention
+            .relation
+            .is_none_or(|relation| retention.in_quota <= state.unclaimed_quota(relation, None))
 }
 
 /// Moves retentions from a quota to the donor's account, after the amount `released` has left the quota.
 /// Retained money leaves last. Returns the retained amount that has moved.
-pub(super) fn follow_release(state: &mut State, relation: RelationNo, released: Fen) -> Fen {
+pub(super) fn move_retained_to_account(state: &mut State, relation: RelationNo, released: Fen) -> Fen {
     let now = state.now;
     let quota = &state.relations[relation];
     let donor = quota.donor;
@@ -156,21 +158,21 @@ pub(super) fn still_frozen(state: &State, relation: RelationNo, amount: Fen) -> 
 /// Refuses to take back quota that an unanswered cancellation may need again (rule `retention-unanswered`).
 pub(super) fn ensure_may_take_back(state: &State, relation: RelationNo, amount: Fen) -> RuleResult<()> {
     let is_free =
-        state.rule_level() < level::QUOTA_BOUNDS_UNDOING || amount <= state.quota_for(relation, None);
+        state.rule_level() < level::QUOTA_BOUNDS_UNDOING || amount <= state.unclaimed_quota(relation, None);
     ensure(is_free, Refusal::MoneyRetained)
 }
 
 /// Keeps reduced quota retained, but only at earlier rule levels. At later ones, no undoing can take it.
-pub(super) fn follow_reduction(state: &mut State, relation: RelationNo, amount: Fen) {
+pub(super) fn update_after_reduction(state: &mut State, relation: RelationNo, amount: Fen) {
     if state.rule_level() < level::QUOTA_BOUNDS_UNDOING {
-        follow_release(state, relation, amount);
+        move_retained_to_account(state, relation, amount);
     }
 }
 
 /// Ends the retentions of a refund, because its undoing takes the money.
 pub(super) fn end_for_undoing(state: &mut State, refund: RefundNo) {
     let now = state.now;
-    for owner in retainers(state, refund) {
+    for owner in retaining_persons(state, refund) {
         state.change_retentions(owner, |retentions| {
             retentions.retain(|retention| retention.refund != refund || !retention.is_in_force(now));
         });

@@ -130,7 +130,7 @@ pub(super) fn reverse_payment(
     };
     state.payments[payment].reversed = true;
     debt::update(state, payment);
-    retention::follow_cancellations(state, payment);
+    retention::update_unanswered_flags(state, payment);
     Ok(undone)
 }
 

@@ -174,7 +174,7 @@ impl ReviseBill {
     fn raise(&self, state: &mut State, caller: &Caller, last: Option<PaymentNo>, net: Fen) -> RuleResult {
         let is_within_tariff =
             || self.premium_claim(state, caller).is_none_or(|claim| claim.check(state).is_ok());
-        if let Some(refund) = last.and_then(|last| fitting_refund(state, last, net))
+        if let Some(refund) = last.and_then(|last| refund_to_undo(state, last, net))
             && (state.rule_level() < level::TARIFFS_BIND || is_within_tariff())
             && let Ok(undone) = undo_refund(state, caller, refund, Undoing::Revision)
         {
@@ -316,7 +316,7 @@ fn lower(state: &mut State, last: PaymentNo, net: Fen) -> RuleResult {
 }
 
 /// The last refund in force, if undoing it brings the aid to `net`. A revision never undoes a recovery.
-fn fitting_refund(state: &State, last: PaymentNo, net: Fen) -> Option<RefundNo> {
+fn refund_to_undo(state: &State, last: PaymentNo, net: Fen) -> Option<RefundNo> {
     let paid = &state.payments[last];
     let refund = state.standing_refunds(last).next()?;
     let record = &state.refunds[refund];

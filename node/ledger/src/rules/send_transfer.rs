@@ -1,8 +1,8 @@
 //! The old agency sends the balance of a transfer.
 
 use super::{
-    RuleResult, TransactionType, booking, ensure, ensure_money_may_leave, insures_now, is_agency, retention,
-    transfer,
+    RuleResult, TransactionType, booking, ensure, ensure_money_may_leave, insures_area_or_pool, is_agency,
+    retention, transfer,
 };
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
@@ -24,14 +24,14 @@ impl TransactionType for SendTransfer {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        transfer::may_handle(state, self.case, |case| insures_now(state, caller, case.from))
+        transfer::may_handle(state, self.case, |case| insures_area_or_pool(state, caller, case.from))
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let case = transfer::require_in_state(state, self.case, &[CaseState::Accepted])?;
         let person = state.cases[case].person;
         ensure(state.persons[person].releasing.is_none(), Refusal::ReleaseUnderWay)?;
-        ensure(!state.lacks_keeping(state.cases[case].to.province()), Refusal::KeepingNotChosen)?;
+        ensure(!state.lacks_account_keeping(state.cases[case].to.province()), Refusal::KeepingNotChosen)?;
         ensure_money_may_leave(state, person)?;
         retention::ensure_none_retained(state, person)?;
 

@@ -40,7 +40,7 @@ impl TransactionType for SetAccountKeeping {
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
         let &SetAccountKeeping { province, effective, outside, .. } = self;
-        let is_first_choice = state.lacks_keeping(province);
+        let is_first_choice = state.lacks_account_keeping(province);
         let effective = if is_first_choice { effective.max(state.now) } else { effective };
         ensure(effective >= state.now, Refusal::EffectiveInPast)?;
         let is_in_range = |seconds| (1..=MAX_APPLICATION_SECONDS).contains(&seconds);

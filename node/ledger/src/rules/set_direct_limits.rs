@@ -48,11 +48,11 @@ impl TransactionType for SetDirectLimits {
         ensure(record.direct.is_some(), Refusal::RelationKindDiffers)?;
 
         // From here on the setting must succeed.
-        state.note_direct_limit(relation);
+        state.record_direct_limit(relation);
         if let Some(direct) = &mut state.relations[relation].direct {
             direct.limits = self.limits;
         }
-        state.note_direct_limit(relation);
+        state.record_direct_limit(relation);
         done(Event::DirectLimitsSet { relation: self.relation })
     }
 }

@@ -1,6 +1,6 @@
 //! The donor sets or raises a quota (共济额度).
 
-use super::quota::{Raised, keeps_expiry, raise};
+use super::quota::{RaisedQuota, keeps_expiry, raise};
 use super::{
     RuleResult, TransactionType, acts_for_party, application, done, ensure, ensure_none, is_agency, offer,
 };
@@ -95,8 +95,8 @@ impl Raise {
 
         let terms = state.province_terms(donor.area.province());
         let raises = donor.raises_on(state.now.day());
-        let raises_max = raises_max(state, donor);
-        ensure(raises_max == 0 || raises < raises_max, Refusal::RaisesExhausted)?;
+        let max_raises_per_day = max_raises_per_day(state, donor);
+        ensure(max_raises_per_day == 0 || raises < max_raises_per_day, Refusal::RaisesExhausted)?;
         let amount_max = terms.raise_max.unwrap_or(policy.raise_max);
         ensure(amount_max.is_zero() || amount <= amount_max, Refusal::RaiseTooLarge)?;
         if policy.offers {
@@ -112,7 +112,7 @@ impl Raise {
         let donor = state.relations[relation].donor;
         let today = state.now.day();
         let record = &state.persons[donor];
-        let is_limited = raises_max(state, record) > 0 || !record.life().raises.is_empty();
+        let is_limited = max_raises_per_day(state, record) > 0 || !record.life().raises.is_empty();
         let keeps_history = is_limited && state.rule_level() >= level::LIMIT_USAGE_HISTORY;
         let first_open_month = if keeps_history { Some(state.ledger_mut().clearing) } else { None };
         state.persons[donor].count_raise(today, first_open_month);
@@ -124,13 +124,13 @@ impl Raise {
         if state.policy.offers {
             return offer::create(state, relation, amount, expiry);
         }
-        let Raised { unused, expires } = raise(state, relation, amount, expiry, caller);
+        let RaisedQuota { unused, expires } = raise(state, relation, amount, expiry, caller);
         Event::QuotaSet { relation: state.relations.key(relation), amount, unused, available, expires }
     }
 }
 
 /// The number of times that a donor may set or raise quotas on one day, or 0 for no limit.
-fn raises_max(state: &State, donor: &PersonRecord) -> u16 {
+fn max_raises_per_day(state: &State, donor: &PersonRecord) -> u16 {
     state.province_terms(donor.area.province()).raises_per_day.unwrap_or(state.policy.raises_per_day)
 }
 
@@ -148,6 +148,6 @@ fn is_closed_at(policy: &Policy, now: Stamp) -> bool {
 }
 
 /// The first moment from this one on at which quotas can be set.
-pub(super) fn open_from(policy: &Policy, at: Stamp) -> Stamp {
+pub(super) fn next_open_time(policy: &Policy, at: Stamp) -> Stamp {
     if is_closed_at(policy, at) { at.next_at_minute(policy.closed_until_minute) } else { at }
 }

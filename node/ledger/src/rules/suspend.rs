@@ -47,8 +47,8 @@ impl TransactionType for Suspend {
         match party {
             Party::Person(id) => {
                 let person = state.require_person(id)?;
-                let is_stop =
-                    state.rule_level() >= level::KEEPER_STOPS_ACCOUNT && only_keeps(state, caller, id);
+                let is_stop = state.rule_level() >= level::KEEPER_STOPS_ACCOUNT
+                    && keeps_account_only(state, caller, id);
                 let mut suspensions = state.suspensions(&state.persons[person]);
                 let slot = if is_stop { &mut suspensions.account } else { &mut suspensions.person };
                 ensure(slot.replace(suspension).is_none(), Refusal::AlreadySuspended)?;
@@ -74,7 +74,7 @@ impl TransactionType for Suspend {
 pub(super) fn supervises(state: &State, caller: &Caller, party: &Party) -> bool {
     if let Party::Person(person) = *party
         && state.rule_level() >= level::ONLY_KEEPERS_GIVE
-        && only_keeps(state, caller, person)
+        && keeps_account_only(state, caller, person)
     {
         return true;
     }
@@ -85,6 +85,6 @@ pub(super) fn supervises(state: &State, caller: &Caller, party: &Party) -> bool 
     *caller == Caller::National || area.is_some_and(|area| *caller == Caller::Province(area.province()))
 }
 
-fn only_keeps(state: &State, caller: &Caller, person: Person) -> bool {
+fn keeps_account_only(state: &State, caller: &Caller, person: Person) -> bool {
     super::keeps_account_of(state, caller, person) && !super::is_insurer_of(state, caller, person)
 }

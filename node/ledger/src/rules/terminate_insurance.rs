@@ -36,7 +36,7 @@ impl TransactionType for TerminateInsurance {
 
         // From here on the termination must succeed.
         let mut events = Events::new();
-        release::end_all(state, person, ReleaseCause::Termination, &mut events);
+        release::end_all_relations(state, person, ReleaseCause::Termination, &mut events);
         state.persons[person].status = InsuranceStatus::Terminated;
         let reason = if state.rule_level() >= level::TERMINATION_REASONS { Some(self.reason) } else { None };
         state.persons[person].change_life(|life| life.termination = reason);

@@ -77,7 +77,7 @@ impl TransactionType for TrackCancellation {
 
         // From here on it must succeed.
         state.payments[payment].cancellations = Some(cancellations);
-        retention::follow_cancellations(state, payment);
+        retention::update_unanswered_flags(state, payment);
         for name in names.into_iter().flatten() {
             invoice::record_cancellation(state, institution, name, payment);
         }

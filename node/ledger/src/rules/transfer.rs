@@ -13,7 +13,7 @@
 //! `FailTransfer` share this module. `RegisterDeath` uses it to end a transfer, and `Tick` to report overdue
 //! steps. Credits and refunds use it for an account in transit.
 
-use super::{RuleResult, ensure, insures_now, post};
+use super::{RuleResult, ensure, insures_area_or_pool, post};
 use crate::command::{Caller, InsuranceStatus};
 use crate::decision::{CaseStep, Event, Events, Refusal};
 use crate::id::{Area, CaseId};
@@ -31,7 +31,7 @@ pub(super) fn may_handle(state: &State, case: CaseId, is_entitled: impl Fn(&Case
 
 /// True if the caller is the agency of the old or of the new area.
 pub(super) fn is_on_either_side(state: &State, caller: &Caller, case: &CaseRecord) -> bool {
-    insures_now(state, caller, case.from) || insures_now(state, caller, case.to)
+    insures_area_or_pool(state, caller, case.from) || insures_area_or_pool(state, caller, case.to)
 }
 
 /// The number of a case that is in one of these states.
@@ -48,7 +48,7 @@ pub(super) fn in_transit(state: &State, person: PersonNo) -> Option<CaseNo> {
 
 /// Adds money to a balance that is in transit. For a refund, `refunded_leg` is the area that had paid and the
 /// use. The end of the case posts that area's debt (rule `refund-during-transfer`).
-pub(super) fn add_in_transit(
+pub(super) fn add_to_transit(
     state: &mut State,
     case: CaseNo,
     amount: Fen,
@@ -72,7 +72,7 @@ pub(super) fn add_in_transit(
 }
 
 /// Removes an undone refund from the balance in transit, along with the debt that the refund had added.
-pub(super) fn take_in_transit(state: &mut State, case: CaseNo, amount: Fen, refunded_leg: (Area, Use)) {
+pub(super) fn remove_from_transit(state: &mut State, case: CaseNo, amount: Fen, refunded_leg: (Area, Use)) {
     let record = &mut state.cases[case];
     record.balance = record.balance.checked_sub(amount).expect("nothing else leaves a balance in transit");
     for (.., sum) in record.waiting.iter_mut().filter(|(area, usage, _)| (*area, *usage) == refunded_leg) {

@@ -1,7 +1,7 @@
 //! Two records that were joined by mistake become two persons again.
 
-use super::replace_id::may_change;
-use super::{RuleResult, TransactionType, ensure, insures_now, is_agency};
+use super::replace_id::may_change_id;
+use super::{RuleResult, TransactionType, ensure, insures_area_or_pool, is_agency};
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
 use crate::id::{FileNumber, Person, Position};
@@ -32,8 +32,9 @@ impl TransactionType for UndoJoin {
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
         let join = || last_join(state, state.find_person(self.person)?);
-        let may_return = |join: Separation| insures_now(state, caller, state.persons[join.absorbed].area);
-        may_change(state, caller, self.person)
+        let may_return =
+            |join: Separation| insures_area_or_pool(state, caller, state.persons[join.absorbed].area);
+        may_change_id(state, caller, self.person)
             && (*caller == Caller::National || join().is_none_or(may_return))
     }
 
@@ -59,7 +60,7 @@ impl TransactionType for UndoJoin {
 
         // From here on the separation must succeed.
         separate(state, join);
-        return_totals(state, join);
+        restore_account_totals(state, join);
         restore_id(state, survivor, person);
         restore_id(state, join.absorbed, other);
 
@@ -68,7 +69,7 @@ impl TransactionType for UndoJoin {
         let lost =
             once(&other).chain(&other_former_ids).map(|&id| LostId { position, id, join_undone: true });
         state.persons[survivor].change_id_history(|history| history.lost.extend(lost));
-        let mut other_spent = state.book_entries(join.absorbed);
+        let mut other_spent = state.book_totals_by_province(join.absorbed);
         other_spent.retain(|spent| spent.fen() != 0);
         let file = self.file;
         let replaced =
@@ -98,7 +99,7 @@ fn separate(state: &mut State, join: Separation) {
 
 /// Gives the separated account the totals that match its history: its debits, and credits equal to those
 /// debits plus what it has spent. So later refunds of its payments cannot exceed its credits.
-fn return_totals(state: &mut State, join: Separation) {
+fn restore_account_totals(state: &mut State, join: Separation) {
     if state.persons[join.absorbed].account.is_none() {
         return;
     }
@@ -132,8 +133,8 @@ fn unrefunded_parts(state: &State, record: PersonNo) -> impl Iterator<Item = Fen
 /// Makes `id` the current id of a record after the separation.
 fn restore_id(state: &mut State, person: PersonNo, id: Person) {
     if state.find_person(id) != Some(person) {
-        state.take_id(id);
-        state.give_id(id, person);
+        state.unassign_id(id);
+        state.assign_id(id, person);
     }
     if state.current_id(person) != id {
         let position = state.position;

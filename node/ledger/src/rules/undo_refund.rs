@@ -68,7 +68,7 @@ pub(super) fn undo_refund(
     let original = original.clone();
     let record = record.clone();
     let mut events = Events::new();
-    for relation in unswept_quotas(state, &record, &original) {
+    for relation in expired_unreleased_quotas(state, &record, &original) {
         quota::expire(state, relation, &mut events);
     }
 
@@ -76,7 +76,7 @@ pub(super) fn undo_refund(
         original.legs.iter().map(|part| source_of_leg(state, undoes, &record, part)).collect();
     for (part, source) in original.legs.iter().zip(&sources) {
         if let Source::AccountAndQuota(relation, rest) = *source {
-            events.push(release_rest(state, relation, rest));
+            events.push(release_remainder_to_account(state, relation, rest));
         }
         if !matches!(source, Source::Quota(_)) {
             state.reclaim(record.legs[usize::from(part.place)].relation, part.amount);
@@ -139,7 +139,7 @@ fn is_paid_again(state: &State, payment: PaymentNo) -> bool {
     let is_refunded = record.unrefunded().is_zero();
     match record.payee {
         Payee::Premium(premium, year) if is_refunded || state.rule_level() >= level::TARIFFS_BIND => {
-            state.standing_premiums(record.beneficiary, premium, year).any(|other| other != payment)
+            state.unrefunded_premiums(record.beneficiary, premium, year).any(|other| other != payment)
         }
         Payee::Institution(institution, _) if is_refunded => {
             invoice::claims(state, institution, record.invoice.as_deref()).next().is_some()
@@ -241,7 +241,11 @@ fn recount_direct_use(state: &mut State, record: &PaymentRecord, relation: Relat
 
 /// The expired quotas that still hold money of a refund, because no tick has released them yet. The undoing
 /// releases them first, so that it finds the money in the account.
-fn unswept_quotas(state: &State, record: &PaymentRecord, refund: &RefundRecord) -> Vec<RelationNo> {
+fn expired_unreleased_quotas(
+    state: &State,
+    record: &PaymentRecord,
+    refund: &RefundRecord,
+) -> Vec<RelationNo> {
     if state.rule_level() < level::UNDO_AFTER_QUOTA_ENDED {
         return Vec::new();
     }
@@ -286,7 +290,7 @@ fn can_take_back(state: &State, record: &PaymentRecord, number: RefundNo) -> boo
             }
             continue;
         }
-        let unused = state.quota_for(relation, Some(number));
+        let unused = state.unclaimed_quota(relation, Some(number));
         match source_of_leg(state, number, record, part) {
             Source::Quota(_) if !is_usable || quota.is_expired(state.now) || unused < part.amount => {
                 return false;
@@ -301,15 +305,15 @@ fn can_take_back(state: &State, record: &PaymentRecord, number: RefundNo) -> boo
     }
 
     // The unused money of these quotas will be available by then.
-    for relation in unswept_quotas(state, record, refund) {
-        let unused = state.quota_for(relation, Some(number));
+    for relation in expired_unreleased_quotas(state, record, refund) {
+        let unused = state.unclaimed_quota(relation, Some(number));
         needed_by_account
             .entry(state.relations[relation].donor)
             .and_modify(|needed| *needed = needed.checked_sub(unused).unwrap_or_default());
     }
 
     needed_by_account.into_iter().all(|(person, amount)| {
-        let available = state.persons[person].balance_for(Some(number), state.now);
+        let available = state.persons[person].unclaimed_balance(Some(number), state.now);
         available >= amount && transfer::in_transit(state, person).is_none()
     })
 }
@@ -319,18 +323,18 @@ fn can_take_back(state: &State, record: &PaymentRecord, number: RefundNo) -> boo
 /// available.
 fn is_within_quotas(state: &State, record: &PaymentRecord, number: RefundNo) -> bool {
     let refund = &state.refunds[number];
-    let unswept = unswept_quotas(state, record, refund);
+    let unswept = expired_unreleased_quotas(state, record, refund);
     refund.legs.iter().all(|part| {
         let relation = record.legs[usize::from(part.place)].relation;
         if let Some(direct) = &state.relations[relation].direct {
             let month = record.authorised.month();
-            let promised = state.promised_direct_aid(relation, month, Some(number));
-            return Sum::from(part.amount).plus(promised) <= Sum::from(direct.undoable_in(month));
+            let promised = state.direct_aid_awaiting_platform(relation, month, Some(number));
+            return Sum::from(part.amount).plus(promised) <= Sum::from(direct.undo_headroom_in(month));
         }
         let from_quota = match source_of_leg(state, number, record, part) {
             Source::Quota(_) => return true,
             Source::AccountAndQuota(_, rest) => rest,
-            _ if unswept.contains(&relation) => state.quota_for(relation, Some(number)),
+            _ if unswept.contains(&relation) => state.unclaimed_quota(relation, Some(number)),
             Source::Account | Source::Transit(_) => Fen::ZERO,
         };
         let donor = &state.persons[state.owner(state.relations[relation].donor)];
@@ -343,7 +347,7 @@ fn is_within_quotas(state: &State, record: &PaymentRecord, number: RefundNo) -> 
 
 /// Releases what is left of a refund part from the quota to the account, so that the whole part can be taken
 /// from the account.
-fn release_rest(state: &mut State, relation: RelationNo, amount: Fen) -> Event {
+fn release_remainder_to_account(state: &mut State, relation: RelationNo, amount: Fen) -> Event {
     state.add_reclaimable(relation, amount);
     let quota = &mut state.relations[relation];
     quota.release(amount);
@@ -379,7 +383,7 @@ fn take_back(
             Destination::Account(keeper)
         }
         Source::Transit(case) => {
-            transfer::take_in_transit(state, case, amount, (paying_area, record.usage));
+            transfer::remove_from_transit(state, case, amount, (paying_area, record.usage));
             return Destination::Transit(case);
         }
     };

@@ -1,7 +1,7 @@
 //! The payee's agency withdraws a recovery, as after an appeal (rule `correction-withdrawal`).
 
 use super::undo_refund::{Undoing, undo_refund};
-use super::{RuleResult, TransactionType, debt, ensure, insures_now, is_agency};
+use super::{RuleResult, TransactionType, debt, ensure, insures_area_or_pool, is_agency};
 use crate::command::Caller;
 use crate::decision::{Event, Events, Refusal};
 use crate::id::{FileNumber, PaymentId, RefundId};
@@ -28,7 +28,9 @@ impl TransactionType for WithdrawRecovery {
         // An area that sends its payment's id by mistake is told that it is no recovery.
         let paid = state.refunds.get(self.recovery).map(|refund| &state.payments[refund.payment]);
         let paid = paid.or_else(|| state.payments.get(PaymentId(self.recovery.0)));
-        paid.map_or(state.is_in_future(self.recovery.0), |paid| insures_now(state, caller, paid.area))
+        paid.map_or(state.is_in_future(self.recovery.0), |paid| {
+            insures_area_or_pool(state, caller, paid.area)
+        })
     }
 
     fn level(&self) -> u16 {
@@ -41,7 +43,7 @@ impl TransactionType for WithdrawRecovery {
         let recovery = *refund.recovery.as_deref().ok_or(Refusal::RecoveryUnknown)?;
         ensure(!refund.undone && recovery.withdrawn.is_none(), Refusal::StatusUnchanged)?;
         let payment = refund.payment;
-        let last = state.carrier_of(payment);
+        let last = state.latest_replacement(payment);
 
         // `undo_refund` changes nothing if it refuses.
         let undone = match state.is_taken_back(payment) {

@@ -19,7 +19,7 @@ use core::iter::{once, successors};
 use serde::{Deserialize, Serialize};
 
 /// The step between substitute keys for a reused id. Any large odd number would do.
-const STAND_IN_STEP: u128 = 0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835;
+const SUBSTITUTE_KEY_STEP: u128 = 0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835;
 
 /// An id that a person got after the first one, or that was freed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -89,7 +89,7 @@ impl State {
 
     /// True if `id` resolves to the person whom `named` identified in the transaction at this position, or in
     /// its events. So the rightful owner of a freed id inherits nothing from its earlier holder.
-    pub fn was_meant(&self, id: Person, named: Person, position: Position) -> bool {
+    pub fn matches_person_at(&self, id: Person, named: Person, position: Position) -> bool {
         match self.person_before(named, position) {
             Some(meant) => self.find_person(id) == Some(self.owner(meant)),
             None => id == named,
@@ -173,14 +173,16 @@ impl State {
     }
 
     /// All ids that a person's records have ever had, possibly with duplicates.
-    fn ids_ever(&self, person: PersonNo) -> impl Iterator<Item = Person> {
+    fn all_ids_ever_held(&self, person: PersonNo) -> impl Iterator<Item = Person> {
         self.records_of(person).flat_map(|record| self.own_ids(record))
     }
 
     /// The ids that lead to a person, besides the current one.
     pub fn former_ids(&self, person: PersonNo) -> BTreeSet<Person> {
         let current = self.current_id(person);
-        self.ids_ever(person).filter(|id| *id != current && self.find_person(*id) == Some(person)).collect()
+        self.all_ids_ever_held(person)
+            .filter(|id| *id != current && self.find_person(*id) == Some(person))
+            .collect()
     }
 
     /// The ids that a person has lost, the oldest first. The person may have got some of them back since.
@@ -205,7 +207,7 @@ impl State {
         let Some(person) = self.find_person(id).filter(|_| decided_at(identity).is_none()) else {
             return identity;
         };
-        let others = self.ids_ever(person).filter(|other| *other != id);
+        let others = self.all_ids_ever_held(person).filter(|other| *other != id);
         let others = others.map(|other| (request, Caller::Person(other)));
         let first = others.filter_map(|other| Some((decided_at(other)?, other))).min();
         first.map_or(identity, |(_, other)| other)
@@ -217,20 +219,21 @@ impl State {
         if !is_taken(id) {
             return self.store_person(id, record);
         }
-        let next =
-            |key: &Person| Some(Person(u128::from_be_bytes(key.0).wrapping_add(STAND_IN_STEP).to_be_bytes()));
+        let next = |key: &Person| {
+            Some(Person(u128::from_be_bytes(key.0).wrapping_add(SUBSTITUTE_KEY_STEP).to_be_bytes()))
+        };
         let key = successors(Some(id), next).find(|key| !is_taken(*key)).expect("the keys never end");
         record.change_id_history(|history| {
             history.first_id = Some(id);
             history.is_key_freed = true;
         });
         let person = self.store_person(key, record);
-        self.give_id(id, person);
+        self.assign_id(id, person);
         person
     }
 
     /// Assigns a free id to a record.
-    pub(crate) fn give_id(&mut self, id: Person, person: PersonNo) {
+    pub(crate) fn assign_id(&mut self, id: Person, person: PersonNo) {
         let Some(alias) = self.aliases.find(id) else {
             self.aliases.add(id, AliasRecord { person, holders: None });
             return;
@@ -241,7 +244,7 @@ impl State {
     }
 
     /// Frees an id, so that it resolves to nobody.
-    pub(crate) fn take_id(&mut self, id: Person) {
+    pub(crate) fn unassign_id(&mut self, id: Person) {
         let Some(holder) = self.holder(id) else { return };
         if self.persons.key(holder) == id {
             self.persons[holder].change_id_history(|history| history.is_key_freed = true);

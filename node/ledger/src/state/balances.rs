@@ -33,12 +33,12 @@ impl PersonRecord {
 
     /// The available money that may be spent or frozen.
     pub(crate) fn spendable_balance(&self, now: Stamp) -> Fen {
-        self.balance_for(None, now)
+        self.unclaimed_balance(None, now)
     }
 
     /// The available money, less what unanswered cancellations retain. The retention of the refund being
     /// `undone` is not subtracted.
-    pub(crate) fn balance_for(&self, undone: Option<RefundNo>, now: Stamp) -> Fen {
+    pub(crate) fn unclaimed_balance(&self, undone: Option<RefundNo>, now: Stamp) -> Fen {
         less(self.available(), self.unanswered(undone, now).map(|retention| retention.in_account))
     }
 
@@ -55,7 +55,7 @@ impl PersonRecord {
 impl State {
     /// The unused quota, less what unanswered cancellations retain. The retention of the refund being
     /// `undone` is not subtracted.
-    pub(crate) fn quota_for(&self, relation: RelationNo, undone: Option<RefundNo>) -> Fen {
+    pub(crate) fn unclaimed_quota(&self, relation: RelationNo, undone: Option<RefundNo>) -> Fen {
         let quota = &self.relations[relation];
         let unanswered = self.persons[quota.donor].unanswered(undone, self.now);
         let needed = unanswered.filter(|retention| retention.relation == Some(relation));

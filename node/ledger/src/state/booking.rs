@@ -20,7 +20,7 @@ const BRIDGE_PREFIX: &str = "gongji:";
 
 /// The key of a booking within its area.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub enum BookingName {
+pub enum BookingKey {
     /// The reference that an agency gave it.
     Reference(Reference),
     /// The position of the transaction in which the ledger returned money automatically.
@@ -98,7 +98,7 @@ impl State {
 
     /// The money that the book of each province has frozen and unfrozen for all records of a person (rule
     /// `outside-book`).
-    pub(crate) fn book_entries(&self, person: PersonNo) -> Vec<ProvinceSpent> {
+    pub(crate) fn book_totals_by_province(&self, person: PersonNo) -> Vec<ProvinceSpent> {
         let mut books: BTreeMap<Province, ProvinceSpent> = BTreeMap::new();
         for booking in self.records_of(person).flat_map(|record| self.bookings_of(record)) {
             let province = self.bookings.key(booking).0.province();
@@ -120,7 +120,7 @@ impl State {
     fn is_in_book(&self, booking: BookingNo) -> bool {
         let (area, name) = self.bookings.key(booking);
         let record = &self.bookings[booking];
-        matches!(name, BookingName::Reference(reference) if reference.as_str().starts_with(BRIDGE_PREFIX))
+        matches!(name, BookingKey::Reference(reference) if reference.as_str().starts_with(BRIDGE_PREFIX))
             || self.was_externally_held(area, record.at, record.position)
     }
 

@@ -27,7 +27,7 @@ impl MoveRecord {
 impl PersonRecord {
     /// True if the record has survived a join or lost an id. This stays true, because undoing a join also
     /// makes it lose an id.
-    pub(super) fn is_corrected(&self) -> bool {
+    pub(super) fn has_id_corrections(&self) -> bool {
         !self.life().joined.is_empty() || !self.lost_ids().is_empty()
     }
 }

@@ -144,7 +144,11 @@ impl State {
                 width /= 2;
                 continue;
             }
-            end = if found.is_empty() { self.skip_others(selection, first..start, width) } else { start };
+            end = if found.is_empty() {
+                self.skip_unselected_rows(selection, first..start, width)
+            } else {
+                start
+            };
             last.extend(found.into_iter().rev());
             width *= 2;
         }
@@ -154,7 +158,7 @@ impl State {
 
     /// Returns a lower end for `rows`, within `width` of their last selected payment. It probes one key at a
     /// time, because a window that kept doubling over other parties' payments would then match far too many.
-    fn skip_others(&self, selection: &Selection, rows: Range<usize>, width: usize) -> usize {
+    fn skip_unselected_rows(&self, selection: &Selection, rows: Range<usize>, width: usize) -> usize {
         let Range { mut start, mut end } = rows;
         let mut step = width;
         while end - start > width {

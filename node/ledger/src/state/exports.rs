@@ -37,7 +37,7 @@ impl State {
     }
 
     /// Records a successful export, and clears any earlier failure.
-    pub(crate) fn note_export(&mut self, office: Caller, table: ExportTable, written_at: Stamp) {
+    pub(crate) fn record_export_success(&mut self, office: Caller, table: ExportTable, written_at: Stamp) {
         if self.rule_level() >= level::EXPORT_TABLES {
             let record =
                 ExportRecord { written_at: Some(written_at), succeeded_at: Some(self.now), failed_at: None };

@@ -28,7 +28,7 @@ pub(crate) struct IndexedRanges {
 
 impl State {
     /// The rows that were added after those in `known`.
-    pub(super) fn added_since(&self, known: &IndexedRanges) -> IndexedRanges {
+    pub(super) fn rows_added_since(&self, known: &IndexedRanges) -> IndexedRanges {
         IndexedRanges {
             obligations: known.obligations.end..self.obligations.len(),
             persons: known.persons.end..self.persons.len(),
@@ -46,7 +46,7 @@ impl State {
     }
 
     /// The rows of one chunk of one table.
-    pub(super) fn in_chunk(&self, table: u8, chunk: usize) -> IndexedRanges {
+    pub(super) fn rows_in_chunk(&self, table: u8, chunk: usize) -> IndexedRanges {
         let ranges = |number: u8, len: usize| {
             if number == table { len.min(chunk * CHUNK_LEN)..len.min((chunk + 1) * CHUNK_LEN) } else { 0..0 }
         };
@@ -89,7 +89,7 @@ impl State {
         for (person, id, record) in self.persons.within(ranges.persons) {
             let areas = record.areas().distinct();
             keys.extend(areas.map(|area| stored_key(schema::PERSONS_BY_AREA, (area, person))));
-            if record.is_corrected() {
+            if record.has_id_corrections() {
                 keys.push(stored_key(schema::CORRECTED_PERSONS, person));
             }
             if record.releasing.is_some() {

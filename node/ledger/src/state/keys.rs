@@ -1,7 +1,7 @@
 //! Declares the types that are keys of tables and of indexes, and encodes them so that their bytes sort like
 //! their values.
 
-use super::BookingName;
+use super::BookingKey;
 use super::clearing::{Scope, Use};
 use crate::id::{
     ApplicationId, Area, CaseId, HoldId, Institution, OfferId, PaymentId, Person, Position, Province,
@@ -19,7 +19,7 @@ impl Key for Area {}
 impl Key for Province {}
 impl Key for Scope {}
 impl Key for Use {}
-impl Key for BookingName {}
+impl Key for BookingKey {}
 impl Key for SenderKey {}
 
 impl Key for Reference {

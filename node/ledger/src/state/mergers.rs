@@ -50,7 +50,7 @@ impl State {
 
     /// The office meant by a request that names an area for a known person. Naming the person's own pool
     /// keeps the current office.
-    pub(crate) fn office_named(&self, person: PersonNo, named: Area) -> Area {
+    pub(crate) fn resolve_office(&self, person: PersonNo, named: Area) -> Area {
         if named == self.home_area(person) { self.offices(person).insurance } else { self.office(named) }
     }
 

@@ -80,7 +80,8 @@ impl State {
         let chunk = u32::from_be_bytes(chunk) as usize;
         let mut changes = field(table)?.keys_added_since(self, older, table, chunk)?;
 
-        let [old, new] = [older, self].map(|state| state.derive_index_keys(state.in_chunk(table, chunk)));
+        let [old, new] =
+            [older, self].map(|state| state.derive_index_keys(state.rows_in_chunk(table, chunk)));
         let old = BTreeSet::from_iter(old.ok()?);
         let new = BTreeSet::from_iter(new.ok()?);
         changes.extend(old.symmetric_difference(&new).map(|key| (*key, new.contains(key))));
@@ -172,9 +173,9 @@ impl State {
             return Ok(1);
         }
         let (table, name) = name.split_first().ok_or(DecodeError::Layout)?;
-        let existing = self.added_since(&IndexedRanges::default());
+        let existing = self.rows_added_since(&IndexedRanges::default());
         let loaded = field(*table).ok_or(DecodeError::Layout)?.get_mut(self).load(name, value)?;
-        let keys = self.derive_index_keys(self.added_since(&existing))?;
+        let keys = self.derive_index_keys(self.rows_added_since(&existing))?;
         for index in INDEX_SPECS {
             (index.get_mut)(self).add_stored_keys(index.number, &keys);
         }

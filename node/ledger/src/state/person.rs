@@ -161,7 +161,7 @@ impl PersonRecord {
     }
 
     /// Decrements the number of open holds.
-    pub(crate) fn hold_resolved(&mut self) {
+    pub(crate) fn decrement_open_holds(&mut self) {
         self.holds = self.holds.checked_sub(1).expect("every open hold was counted when it was authorised");
     }
 

@@ -9,7 +9,7 @@ type Key = (PersonNo, Premium, u16);
 
 impl State {
     /// The payments of a premium that are not refunded in full, under all records of the person.
-    pub(crate) fn standing_premiums(
+    pub(crate) fn unrefunded_premiums(
         &self,
         record: PersonNo,
         premium: Premium,
@@ -21,9 +21,9 @@ impl State {
         })
     }
 
-    /// Any one of `standing_premiums`.
+    /// Any one of `unrefunded_premiums`.
     pub(crate) fn premium_paid(&self, record: PersonNo, premium: Premium, year: u16) -> Option<PaymentNo> {
-        self.standing_premiums(record, premium, year).next()
+        self.unrefunded_premiums(record, premium, year).next()
     }
 
     /// Records a payment of a premium, unless it is recorded already.

@@ -126,13 +126,13 @@ pub struct Direct {
     /// One entry for each month with a payment or a change of the limits, from `level::LIMITS_BOUND_UNDOING`
     /// on. Closed months are kept.
     #[serde(with = "codec::later")]
-    pub bounds: Option<Vec<MonthBound>>,
+    pub bounds: Option<Vec<MonthlyLimitUsage>>,
 }
 
 /// The figures that limit how much direct aid of a month can be charged again by undoing refunds (rule
 /// `direct-month`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct MonthBound {
+pub struct MonthlyLimitUsage {
     /// The month.
     pub month: Month,
     /// The highest monthly limit in that month, or `Fen::MAX` for no limit.
@@ -159,19 +159,19 @@ impl Direct {
     /// Records that the current monthly limit applies in a month.
     pub(crate) fn note_limit(&mut self, month: Month) {
         let limit = self.limits.month_max.unwrap_or(Fen::MAX);
-        let new = MonthBound { month, highest: limit, spent: self.spent_in(month) };
+        let new = MonthlyLimitUsage { month, highest: limit, spent: self.spent_in(month) };
         match self.bound_mut(month) {
             Some(bound) => bound.highest = bound.highest.max(limit),
             None => self.bounds.get_or_insert_default().push(new),
         }
     }
 
-    fn bound_mut(&mut self, month: Month) -> Option<&mut MonthBound> {
+    fn bound_mut(&mut self, month: Month) -> Option<&mut MonthlyLimitUsage> {
         self.bounds.iter_mut().flatten().find(|bound| bound.month == month)
     }
 
     /// How much can still be charged to a month by undoing refunds.
-    pub(crate) fn undoable_in(&self, month: Month) -> Fen {
+    pub(crate) fn undo_headroom_in(&self, month: Month) -> Fen {
         let bound = self.bounds.iter().flatten().find(|bound| bound.month == month);
         bound.map_or(Fen::MAX, |bound| bound.highest.saturating_sub(bound.spent))
     }
@@ -229,7 +229,7 @@ impl State {
     }
 
     /// Notes the monthly limit of direct aid for this month, before a payment, and before and after a change.
-    pub(crate) fn note_direct_limit(&mut self, relation: RelationNo) {
+    pub(crate) fn record_direct_limit(&mut self, relation: RelationNo) {
         let month = self.month;
         if self.rule_level() >= level::LIMITS_BOUND_UNDOING
             && let Some(direct) = &mut self.relations[relation].direct
@@ -240,7 +240,7 @@ impl State {
 
     /// The direct aid of a month whose cancellations are still unanswered, leaving out the refund `except`.
     /// It still counts against the monthly limit.
-    pub(crate) fn promised_direct_aid(
+    pub(crate) fn direct_aid_awaiting_platform(
         &self,
         relation: RelationNo,
         month: Month,
@@ -406,11 +406,11 @@ impl RelationRecord {
     /// Puts quota back that was used or held.
     fn add_unused(&mut self, amount: Fen) {
         self.unused = self.unused.checked_add(amount).expect("the parts of a quota never exceed its limit");
-        self.clamp_historic();
+        self.clamp_imported_quota();
     }
 
     /// Caps the unused imported quota at all unused quota, and at the amount that was imported.
-    fn clamp_historic(&mut self) {
+    fn clamp_imported_quota(&mut self) {
         let left_of = self.unused.min(self.imported.unwrap_or(Fen::ZERO));
         let until =
             self.used_or_held().checked_add(left_of).expect("the parts of a quota never exceed its limit");
@@ -421,7 +421,7 @@ impl RelationRecord {
     pub(crate) fn release(&mut self, amount: Fen) {
         self.take_unused(amount);
         self.reduce_limit(amount);
-        self.clamp_historic();
+        self.clamp_imported_quota();
     }
 
     /// The amount by which the limit can still grow without an overflow.

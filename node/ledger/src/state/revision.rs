@@ -148,7 +148,7 @@ impl State {
 
     /// The payment that keeps this payment's recoveries: the payment itself, or its latest replacement by a
     /// revision.
-    pub(crate) fn carrier_of(&self, payment: PaymentNo) -> PaymentNo {
+    pub(crate) fn latest_replacement(&self, payment: PaymentNo) -> PaymentNo {
         self.revision_of(payment).and_then(|_| self.last_of_same_bill(payment)).unwrap_or(payment)
     }
 

@@ -48,7 +48,7 @@ impl State {
     }
 
     /// True if a province has yet to choose who keeps its accounts (rule `outside-choice`).
-    pub(crate) fn lacks_keeping(&self, province: Province) -> bool {
+    pub(crate) fn lacks_account_keeping(&self, province: Province) -> bool {
         self.rule_level() >= level::KEEPING_IS_CHOSEN
             && self
                 .provinces
@@ -130,7 +130,7 @@ pub struct Activation {
 
 /// Facts that are needed after ledger time was set back.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PastRecord {
+pub struct TimeSetBackRecord {
     /// Request ids of this time or later, in milliseconds, were never forgotten.
     pub forgotten_until_ms: u64,
     /// The latest ledger time that was ever set back, or 0.

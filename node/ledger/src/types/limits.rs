@@ -153,7 +153,7 @@ pub const AUDIT_PASS_ROWS: usize = 1 << 20;
 pub const MAX_FINDINGS: usize = 1_000;
 
 /// The most payments that are not refunded in full for one person, kind of premium and year.
-pub const MAX_STANDING_PREMIUMS: usize = 16;
+pub const MAX_UNREFUNDED_PREMIUMS: usize = 16;
 
 /// The months for which an employee whose insurance is stopped or in arrears keeps it, and with it her relations.
 pub const GAP_MONTHS: u8 = 3;

@@ -4,7 +4,7 @@
 use super::CheckResult;
 use ledger::decision::Events;
 use ledger::query::book::{self, OpenApplication};
-use ledger::query::feed::{Concerned, EventContext, Posting, PostingKind, concerned};
+use ledger::query::feed::{EventAudience, EventContext, Posting, PostingKind, concerned};
 use ledger::{
     Answer, ApplicationId, Area, At, Call, Caller, Event, Outcome, Person, Position, Province, Stamp, State,
     Transaction,
@@ -128,7 +128,7 @@ fn freed_ids(state: &State, province: Province) -> BTreeSet<(Position, Person)> 
 }
 
 /// True if the feed of a province has an event about persons.
-fn receives(province: Province, audience: &Concerned) -> bool {
+fn receives(province: Province, audience: &EventAudience) -> bool {
     let areas = audience.parties.iter().flat_map(|party| [party.areas.insurance, party.areas.account]);
     areas.map(Caller::Agency).chain(audience.others.iter().copied()).any(|caller| match caller {
         Caller::Agency(area) => area.province() == province,
@@ -136,7 +136,7 @@ fn receives(province: Province, audience: &Concerned) -> bool {
     })
 }
 
-fn apply_event(book: &mut Book, province: Province, event: &Event, audience: &Concerned) {
+fn apply_event(book: &mut Book, province: Province, event: &Event, audience: &EventAudience) {
     let is_own = |area: Area| area.province() == province;
     for posting in audience.postings.iter().filter(|posting| is_own(posting.area)) {
         apply_posting(book.entry(posting.person).or_default(), posting);

@@ -96,7 +96,7 @@ impl Checker {
                 listed(&mut history::payments(state, person, None).filter(is_last)),
                 expected(&|payment| model.first_id(payment.beneficiary) == id),
             )?;
-            let is_last = |payment: &PaymentNo| bills::is_last_of_donor(state, *payment, person);
+            let is_last = |payment: &PaymentNo| bills::is_donors_last_payment(state, *payment, person);
             expect_equal(
                 "the bills of a donor",
                 listed(&mut history::aid(state, person, None).filter(is_last)),

@@ -50,7 +50,7 @@ fn registers(state: &mut State) {
         forgotten_before_ms: 3,
         rule_level: 1,
     });
-    state.past = PastRecord { forgotten_until_ms: 1, latest: AT, since: 2 };
+    state.past = TimeSetBackRecord { forgotten_until_ms: 1, latest: AT, since: 2 };
     state.policies.push((AT, Policy::PILOT_2024));
     let record = state.provinces.get_or_default(province(32));
     record.scopes.push((AT, KinshipScope::Wide));
@@ -288,8 +288,8 @@ fn clearing(state: &mut State) {
 fn books(state: &mut State, person: PersonNo, relation: RelationNo) {
     let debit = Booked::Debit(DebitReason::Returned);
     let booking = BookingRecord { person, booked: debit, amount: fen(11), position: CASE.0, at: AT };
-    state.bookings.add((area(320_500), BookingName::Position(CASE.0)), booking);
-    let name = BookingName::Reference(Reference::new("F-1").expect("a reference"));
+    state.bookings.add((area(320_500), BookingKey::Position(CASE.0)), booking);
+    let name = BookingKey::Reference(Reference::new("F-1").expect("a reference"));
     state.bookings.add((area(320_700), name), BookingRecord { booked: Booked::Funding, ..booking });
     let application = ApplicationRecord {
         relation,

@@ -9,7 +9,7 @@ use super::{
 };
 use ledger::stamp::{Day, Month};
 use ledger::state::{
-    self, Account, AliasRecord, ApplicationRecord, AreaRecord, BookingName, BookingRecord, Counter, Direct,
+    self, Account, AliasRecord, ApplicationRecord, AreaRecord, BookingKey, BookingRecord, Counter, Direct,
     InvoiceRecord, LedgerRecord, Life, MergerRecord, MoveRecord, ObligationRecord, OfferState, PersonRecord,
     ProvinceRecord, RelationRecord, RelationState, Spent, State, TallyRecord, TariffRecord, Use,
 };
@@ -377,18 +377,18 @@ impl Model {
         })
     }
 
-    fn expected_booking(&self, state: &State, area: Area, name: BookingName) -> Option<BookingRecord> {
+    fn expected_booking(&self, state: &State, area: Area, name: BookingKey) -> Option<BookingRecord> {
         let mut named = self.bookings.iter().filter(|(at, booking)| {
             booking.area == area
                 && match name {
-                    BookingName::Reference(reference) => booking.reference == Some(reference),
-                    BookingName::Position(made) | BookingName::Second(made) => {
+                    BookingKey::Reference(reference) => booking.reference == Some(reference),
+                    BookingKey::Position(made) | BookingKey::Second(made) => {
                         booking.reference.is_none() && made == *at
                     }
                 }
         });
         let &(position, Booking { person, booked, amount, at, .. }) =
-            named.nth(usize::from(matches!(name, BookingName::Second(_))))?;
+            named.nth(usize::from(matches!(name, BookingKey::Second(_))))?;
         Some(BookingRecord { person: state.persons.find(person)?, booked, amount: fen(amount), position, at })
     }
 
@@ -436,7 +436,7 @@ impl Model {
             offers: self.open_offers(id).into_iter().filter_map(|id| state.offers.find(id)).collect(),
             raised: relation.raised,
             direct: relation.direct.clone().map(|DirectAid { limits, month, highest }| {
-                let bounds = highest.iter().map(|&(month, highest)| state::MonthBound {
+                let bounds = highest.iter().map(|&(month, highest)| state::MonthlyLimitUsage {
                     month,
                     highest: fen(highest),
                     spent: fen(self.drawn_in_month(id, month)),

@@ -58,8 +58,8 @@ use ledger::decision::{First, ReleaseCause};
 use ledger::rules::SetTimeBack;
 use ledger::stamp::{Day, Month};
 use ledger::state::{
-    Areas, CalendarRecord, ClearingRecord, Counter, DirectSweep, InstitutionRecord, PastRecord, PeriodRecord,
-    PrepaymentRecord, Suspension,
+    Areas, CalendarRecord, ClearingRecord, Counter, DirectSweep, InstitutionRecord, PeriodRecord,
+    PrepaymentRecord, Suspension, TimeSetBackRecord,
 };
 use ledger::{
     Answer, ApplicationId, Area, Call, CaseId, Event, Fen, HoldId, Institution, OfferId, Outcome, PaymentId,
@@ -196,7 +196,7 @@ pub struct Model {
     pub now: Stamp,
     /// The leader's clock at the current entry.
     pub stamp: Stamp,
-    pub past: PastRecord,
+    pub past: TimeSetBackRecord,
     pub request_cutoff_ms: u64,
     /// The level of the rules in force.
     pub rule_level: u16,
@@ -284,7 +284,7 @@ impl Model {
             cluster: [0; 16],
             now: Stamp(0),
             stamp: Stamp(0),
-            past: PastRecord::default(),
+            past: TimeSetBackRecord::default(),
             request_cutoff_ms: 0,
             rule_level: level::GENESIS,
             day: Day(0),

@@ -41,8 +41,8 @@ pub fn of_person(stage: &Stage, who: &str, out: &mut String) -> Result<()> {
     let person = state.find_person(person(who)).ok_or("nobody has this name")?;
     let own = history::payments(state, person, None)
         .filter(|payment| bills::last_payment(state, *payment) == *payment);
-    let aided =
-        history::aid(state, person, None).filter(|payment| bills::is_last_of_donor(state, *payment, person));
+    let aided = history::aid(state, person, None)
+        .filter(|payment| bills::is_donors_last_payment(state, *payment, person));
     for payment in own.chain(aided) {
         let row = bills::row(state, bills::last_payment(state, payment));
         writeln!(out, "{who}: {}", describe(stage, &row)).expect("text");

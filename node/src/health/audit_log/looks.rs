@@ -9,11 +9,11 @@ use std::collections::{HashMap, HashSet};
 /// The period in which a reader's accesses to the same records count as one, in milliseconds.
 pub(super) const PERIOD_MS: u64 = 10 * 60_000;
 /// The maximum number of accesses of one kind that are logged individually for a reader in one period.
-const MAX_NAMED_LOOKS: usize = 1_000;
+const MAX_LOGGED_ACCESSES: usize = 1_000;
 
 /// The kind of an access.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum LookKind {
+pub enum AccessKind {
     /// A query for a person's records.
     Person,
     /// A query for one payment, hold or refund.
@@ -26,14 +26,14 @@ pub enum LookKind {
     Forbidden,
 }
 
-impl LookKind {
+impl AccessKind {
     fn plural(self) -> &'static str {
         match self {
-            LookKind::Person => "persons",
-            LookKind::Payment => "payments",
-            LookKind::Forecast => "forecasts",
-            LookKind::Request => "lists, results and receipts",
-            LookKind::Forbidden => "forbidden calls",
+            AccessKind::Person => "persons",
+            AccessKind::Payment => "payments",
+            AccessKind::Forecast => "forecasts",
+            AccessKind::Request => "lists, results and receipts",
+            AccessKind::Forbidden => "forbidden calls",
         }
     }
 }
@@ -42,24 +42,30 @@ impl LookKind {
 #[derive(Debug, Default)]
 pub(super) struct Looks {
     period: u64,
-    subjects: HashMap<(String, LookKind), HashSet<String>>,
+    subjects: HashMap<(String, AccessKind), HashSet<String>>,
 }
 
 impl Looks {
     /// Counts an access. Returns its description, if it needs a line.
-    pub(super) fn count(&mut self, period: u64, who: &str, kind: LookKind, subject: &str) -> Option<String> {
+    pub(super) fn count(
+        &mut self,
+        period: u64,
+        who: &str,
+        kind: AccessKind,
+        subject: &str,
+    ) -> Option<String> {
         if self.period != period {
             *self = Looks { period, subjects: HashMap::new() };
         }
         let seen = self.subjects.entry((who.to_owned(), kind)).or_default();
-        if seen.len() > MAX_NAMED_LOOKS || !seen.insert(subject.to_owned()) {
+        if seen.len() > MAX_LOGGED_ACCESSES || !seen.insert(subject.to_owned()) {
             return None;
         }
-        let action = if kind == LookKind::Forbidden { "try" } else { "look at" };
-        if seen.len() > MAX_NAMED_LOOKS {
+        let action = if kind == AccessKind::Forbidden { "try" } else { "look at" };
+        if seen.len() > MAX_LOGGED_ACCESSES {
             let plural = kind.plural();
             return Some(format!(
-                "{action} more than {MAX_NAMED_LOOKS} {plural}; the others of these ten minutes are not named"
+                "{action} more than {MAX_LOGGED_ACCESSES} {plural}; the others of these ten minutes are not named"
             ));
         }
         Some(format!("{action} {subject}"))
@@ -68,7 +74,7 @@ impl Looks {
 
 #[cfg(test)]
 mod tests {
-    use super::LookKind::{Forecast, Payment, Person, Request};
+    use super::AccessKind::{Forecast, Payment, Person, Request};
     use super::*;
 
     #[test]
@@ -77,11 +83,11 @@ mod tests {
         assert_eq!(looks.count(1, "auditor", Person, "person 1").as_deref(), Some("look at person 1"));
         assert_eq!(looks.count(1, "auditor", Person, "person 1"), None);
         for kind in [Forecast, Payment, Request] {
-            let flood = (0..3 * MAX_NAMED_LOOKS)
+            let flood = (0..3 * MAX_LOGGED_ACCESSES)
                 .filter_map(|number| looks.count(1, "province/32", kind, &format!("person {number}")));
             let flood: Vec<String> = flood.collect();
-            assert_eq!(flood.len(), MAX_NAMED_LOOKS + 1);
-            assert!(flood[MAX_NAMED_LOOKS].contains(&format!("1000 {}; the others", kind.plural())));
+            assert_eq!(flood.len(), MAX_LOGGED_ACCESSES + 1);
+            assert!(flood[MAX_LOGGED_ACCESSES].contains(&format!("1000 {}; the others", kind.plural())));
         }
         assert!(looks.count(1, "province/32", Person, "person 2").is_some());
         assert!(looks.count(1, "agency/320500", Forecast, "person 2").is_some());

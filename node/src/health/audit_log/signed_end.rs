@@ -128,7 +128,7 @@ pub fn end_files(data_dir: &Path) -> Result<Vec<PathBuf>, Fault> {
 
 /// What a node has found of the end that it signed before its start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum EarlierEnd {
+pub(super) enum EarlierEndCheck {
     Fits,
     Missing,
     Contradicts,
@@ -136,17 +136,17 @@ pub(super) enum EarlierEnd {
 
 /// Checks the end that was signed before the node's start. If it does not match, it is kept in a separate
 /// file, because the next signature would otherwise vouch for a changed audit log and leave no trace.
-pub(super) fn check_earlier_end(data_dir: &Path, time: u64) -> Result<EarlierEnd, Fault> {
+pub(super) fn check_earlier_end(data_dir: &Path, time: u64) -> Result<EarlierEndCheck, Fault> {
     let path = latest_end_file(data_dir);
-    let Some(text) = files::read(&path)? else { return Ok(EarlierEnd::Missing) };
+    let Some(text) = files::read(&path)? else { return Ok(EarlierEndCheck::Missing) };
     if let Some(end) = SignedEnd::parse(&String::from_utf8_lossy(&text))
         && end.is_signed_by(end.key_in(data_dir)?.as_slice())
         && end.is_in(data_dir)?
     {
-        return Ok(EarlierEnd::Fits);
+        return Ok(EarlierEndCheck::Fits);
     }
     let aside = path.with_file_name(format!("contradicted-{time}.{EXTENSION}"));
     files::replace(&aside, &text)?;
     tracing::error!(file = %aside.display(), "the admin log does not have the end that was signed");
-    Ok(EarlierEnd::Contradicts)
+    Ok(EarlierEndCheck::Contradicts)
 }

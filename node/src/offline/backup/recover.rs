@@ -12,7 +12,7 @@ use crate::offline::data_dir::DataDir;
 use crate::raft::NodeId;
 use crate::raft::salvage::Salvage;
 use crate::raft::types::panicked_version;
-use crate::trust::revocations::inherit_lists;
+use crate::trust::revocations::copy_revocation_lists;
 use host::fault::Fault;
 use ledger::Stamp;
 use state::salvage::SalvagedSnapshot;
@@ -153,7 +153,7 @@ fn recover_into(
     let panicked_version =
         if panicked_entry.is_some() { Some(PROGRAM_VERSION.to_owned()) } else { inherited };
     // A revocation from the time of the outage is in no log.
-    dirs.iter().try_for_each(|old| inherit_lists(old, new))?;
+    dirs.iter().try_for_each(|old| copy_revocation_lists(old, new))?;
 
     // Load the snapshot, and replay the remaining entries.
     if let Some(snapshot) = snapshot {

@@ -207,7 +207,7 @@ impl Consensus {
     }
 
     /// The skew of another voter's clock in milliseconds, if the clock is wrong.
-    pub async fn excess_skew_of(&self, voter: NodeId) -> Option<i64> {
+    pub async fn voter_skew_if_wrong(&self, voter: NodeId) -> Option<i64> {
         self.recent_comparison().await.voter_skews.get(&voter).copied().filter(|skew_ms| is_skewed(*skew_ms))
     }
 

@@ -70,7 +70,7 @@ impl Consensus {
             let wait = if abandoned == Some(current) {
                 Duration::ZERO
             } else if current.vote.committed {
-                self.patience_with_leader()
+                self.leader_silence_timeout()
             } else {
                 self.election_duration(elections)
             };
@@ -109,7 +109,7 @@ impl Consensus {
                         abandoned = Some(DatedVote { at: self.dated_vote().await.at, ..current });
                     }
                 }
-                () = self.election_failed(current.vote), if is_electing => abandoned = Some(current),
+                () = self.wait_for_failed_election(current.vote), if is_electing => abandoned = Some(current),
                 () = sleep(if remaining.is_zero() { self.election_timeout } else { remaining }) => {}
             }
         }
@@ -118,7 +118,7 @@ impl Consensus {
     /// How long the leader may be silent before this node campaigns. A leader sends nothing while it syncs
     /// the folder for a new log file. If such a sync could outlast the lease on this node's own disk, this
     /// node would lead no better, so it waits longer.
-    fn patience_with_leader(&self) -> Duration {
+    fn leader_silence_timeout(&self) -> Duration {
         let sync_time = self.usual_sync_time().min(MAX_SYNC_TIME);
         if sync_time < self.election_timeout { self.lease() } else { self.lease() + sync_time * 2 }
     }
@@ -141,7 +141,7 @@ impl Consensus {
 
     /// Returns when the candidate of this vote cannot win any more. If it is this node, no vote request is still
     /// open. If it is another node, that node is down.
-    async fn election_failed(&self, vote: VoteBytes) {
+    async fn wait_for_failed_election(&self, vote: VoteBytes) {
         loop {
             sleep(self.message_time()).await;
             let has_failed = if vote.node == self.node {

@@ -28,7 +28,7 @@ impl Consensus {
     }
 
     /// Reads the last available entries of `wanted` for a peer's repair. It may block.
-    pub(crate) fn lend_entries(&self, wanted: RangeInclusive<u64>) -> pb::GetEntriesResponse {
+    pub(crate) fn entries_for_repair(&self, wanted: RangeInclusive<u64>) -> pb::GetEntriesResponse {
         self.log.lend(wanted)
     }
 }

@@ -37,7 +37,7 @@ impl Consensus {
     /// If the cluster has a single voter, records the last applied entry as that voter's promise, since its
     /// disk has committed the entry. Promises are not stored, so a restarted learner would otherwise let that
     /// voter reuse the index.
-    pub(crate) fn recall_promise_of_only_voter(&self) {
+    pub(crate) fn restore_sole_voter_promise(&self) {
         let applied = self.raft.metrics().borrow_watched().last_applied;
         let Some(last) = applied.as_ref().map(types::from_raft_log_id) else { return };
         let status = self.status();

@@ -48,11 +48,11 @@ impl Consensus {
 
     /// True if this node must ask the other voters before it takes part.
     pub fn is_vote_floor_unknown(&self) -> bool {
-        self.awaited_for_vote_floor().is_some()
+        self.vote_floor_pending_peers().is_some()
     }
 
     /// The nodes that have not answered, while the floor is unknown.
-    pub fn awaited_for_vote_floor(&self) -> Option<BTreeSet<NodeId>> {
+    pub fn vote_floor_pending_peers(&self) -> Option<BTreeSet<NodeId>> {
         match &*self.vote_floor.lock() {
             VoteFloor::Unknown { silent } => Some(silent.clone()),
             VoteFloor::At(_) | VoteFloor::Reached => None,
@@ -120,7 +120,7 @@ impl Consensus {
     }
 
     /// The vote and the last log entry of this node, for a node that must find its floor.
-    pub fn log_promise(&self) -> proto::v1::Promise {
+    pub fn vote_and_last_entry(&self) -> proto::v1::Promise {
         self.log.promise().into()
     }
 
@@ -157,7 +157,7 @@ impl Consensus {
             }
 
             let intact = peers.iter().filter(|(_, peer)| !peer.may_be_copy).map(|(node, _)| *node).collect();
-            let mut silent = memberships.witnesses_beside(&intact, self.node);
+            let mut silent = memberships.witnesses_given_intact(&intact, self.node);
             silent.retain(|node| !peers.contains_key(node));
             if !silent.is_empty() {
                 return Err(silent);

@@ -59,7 +59,7 @@ impl GroupCommit {
 
     /// Wraps the callback of an unrelated sync that begins now, so that this sync also completes the waiting
     /// appends, first.
-    pub(super) fn take_along(&self, on_flushed: SyncCallback) -> SyncCallback {
+    pub(super) fn piggyback(&self, on_flushed: SyncCallback) -> SyncCallback {
         let Some(complete_waiting) = self.take() else { return on_flushed };
         Box::new(move |result| {
             complete_waiting(copy_of(&result));

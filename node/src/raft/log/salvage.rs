@@ -36,7 +36,7 @@ const STAGING_DIR: &str = "mended";
 /// The file in the staging folder that marks the new log as complete.
 const COMPLETE_MARKER: &str = "COMPLETE";
 /// The file in the staging folder with the entries fetched from peers.
-const BORROWED_FILE: &str = "borrowed";
+const FETCHED_ENTRIES_FILE: &str = "borrowed";
 /// The unit in which a file with a bad sector is read.
 const BLOCK_BYTES: usize = 4 << 10;
 /// Stands for a byte that cannot be read. Zeros would look like a torn write.
@@ -297,7 +297,8 @@ impl Salvage {
         let vote = if self.earlier.is_empty() { self.vote } else { self.vote.max(self.copied_vote) };
         let Some(vote) = vote else { return false };
         let end = Promise::new(vote, self.last().max(self.purged));
-        self.copied_vote > Some(vote) || self.synced.is_some_and(|synced| synced_mark::has_lost(end, synced))
+        self.copied_vote > Some(vote)
+            || self.synced.is_some_and(|synced| synced_mark::has_lost_synced_entry(end, synced))
     }
 
     /// The index that the state must have applied for the lost entries to be unnecessary. None if the end of
@@ -365,12 +366,12 @@ impl Salvage {
     }
 
     /// True if the log is known to be that of another node.
-    pub fn is_foreign_to(&self, node: NodeId) -> bool {
+    pub fn belongs_to_other_node(&self, node: NodeId) -> bool {
         self.owner.is_some_and(|owner| owner != node)
     }
 
     /// True if `node` is in any of the log's memberships that may be in force.
-    pub fn names_member(&self, node: NodeId) -> bool {
+    pub fn has_member(&self, node: NodeId) -> bool {
         self.memberships.members().contains_key(&node)
     }
 
@@ -378,7 +379,7 @@ impl Salvage {
     /// is open.
     pub(in crate::raft) fn memberships_with(&self, applied: &[u8]) -> Memberships {
         let mut memberships = self.memberships.clone();
-        if let Ok(applied) = types::membership_from(applied) {
+        if let Ok(applied) = types::decode_membership(applied) {
             memberships.add_committed(&applied);
         }
         memberships
@@ -395,14 +396,14 @@ impl Salvage {
     }
 
     /// Stores consecutive entries of another node until the log is replaced.
-    pub(in crate::raft) fn store_borrowed(
+    pub(in crate::raft) fn store_fetched_entries(
         &self,
         previous: Option<LogId>,
         entries: Vec<Entry>,
     ) -> Result<Run, Fault> {
         let staging = self.dir.with_file_name(STAGING_DIR);
         files::make_dir(&staging)?;
-        let path: Arc<Path> = staging.join(BORROWED_FILE).into();
+        let path: Arc<Path> = staging.join(FETCHED_ENTRIES_FILE).into();
         let failed = |error| Fault::io("write the Raft log", &path, error);
         let mut file = File::options().append(true).create(true).open(&path).map_err(failed)?;
         let mut offset = file.metadata().map_err(failed)?.len();

@@ -16,7 +16,7 @@ use tokio::time::timeout;
 
 const DESCRIBE_TIMEOUT: Duration = Duration::from_secs(2);
 /// The timeout for fetching entries. A megabyte takes eight seconds on the slowest supported link.
-const BORROW_TIMEOUT: Duration = Duration::from_secs(30);
+const FETCH_ENTRIES_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The end of a peer's log: see [`pb::DescribeLogResponse`].
 #[derive(Clone, Debug)]
@@ -70,19 +70,19 @@ async fn describe_log(pool: &ConnectionPool, node: NodeId, member: &Member) -> R
 }
 
 /// The entries that a peer has sent.
-pub(super) struct Loan {
-    pub runs: Vec<LentRun>,
+pub(super) struct FetchedEntries {
+    pub runs: Vec<FetchedRun>,
     /// The last entry that the peer has purged.
     pub purged: Option<LogId>,
 }
 
 /// Consecutive entries of a peer.
-pub(super) struct LentRun {
+pub(super) struct FetchedRun {
     pub previous: Option<LogId>,
     pub entries: Vec<Entry>,
 }
 
-impl LentRun {
+impl FetchedRun {
     /// True if a stored run has the same entries.
     pub fn is_same_as(&self, stored: &Run) -> bool {
         let last = self.entries.last().map(|entry| types::from_raft_log_id(&entry.log_id));
@@ -98,21 +98,21 @@ pub(super) async fn borrow(
     node: NodeId,
     member: &Member,
     wanted: RangeInclusive<u64>,
-) -> Option<Loan> {
+) -> Option<FetchedEntries> {
     let header = Some(pool.header(node, member));
     let request = pb::GetEntriesRequest { header, first: *wanted.start(), last: *wanted.end() };
     let mut client = pool.client(node, member, TrafficClass::Snapshot).ok()?;
-    let response = timeout(BORROW_TIMEOUT, client.get_entries(request)).await.ok()?.ok()?.into_inner();
+    let response = timeout(FETCH_ENTRIES_TIMEOUT, client.get_entries(request)).await.ok()?.ok()?.into_inner();
     let runs = response.runs.iter().filter(|run| !run.entries.is_empty()).map(decode_run);
-    Some(Loan { runs: runs.collect::<Option<_>>()?, purged: response.purged.map(log_id) })
+    Some(FetchedEntries { runs: runs.collect::<Option<_>>()?, purged: response.purged.map(log_id) })
 }
 
-fn decode_run(run: &pb::EntryRun) -> Option<LentRun> {
+fn decode_run(run: &pb::EntryRun) -> Option<FetchedRun> {
     let entries: Vec<Entry> =
         run.entries.iter().map(|bytes| read_entry(&bytes[..]).ok()).collect::<Option<_>>()?;
     let previous = run.previous.map(log_id);
     let ids = previous.into_iter().chain(entries.iter().map(|entry| types::from_raft_log_id(&entry.log_id)));
     let is_consecutive =
         ids.is_sorted_by(|id, next| id < next && id.index.checked_add(1) == Some(next.index));
-    is_consecutive.then_some(LentRun { previous, entries })
+    is_consecutive.then_some(FetchedRun { previous, entries })
 }

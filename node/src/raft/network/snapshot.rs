@@ -60,7 +60,7 @@ impl PeerNetwork {
         let sending = async {
             let sent = send_chunks(&outgoing, first, sender).await;
             if sent.as_ref().is_err_and(host::is_disk_error) {
-                self.pool.transfers.mark_suspect();
+                self.pool.transfers.record_snapshot_failure();
             }
             sent.map_err(|error| failed(&error))
         };
@@ -89,7 +89,7 @@ impl PeerNetwork {
     /// Opens the snapshot, and asks how much of it has arrived.
     async fn prepare_snapshot(&self, snapshot: &Snapshot) -> Result<PreparedSnapshot, RpcError> {
         // Each node has its own pages, so the name of a list includes its sender.
-        let name = if snapshot.has_pages() {
+        let name = if snapshot.is_paged() {
             format!("{}-{}", snapshot.id, self.pool.node())
         } else {
             snapshot.id.clone()
@@ -105,7 +105,7 @@ impl PeerNetwork {
         match host::blocking(open).await.map_err(|error| failed(&error))? {
             Ok(outgoing) => Ok(PreparedSnapshot { outgoing, name, offset: response.offset }),
             Err(fault) => {
-                self.pool.transfers.mark_suspect();
+                self.pool.transfers.record_snapshot_failure();
                 Err(failed(&fault))
             }
         }

@@ -34,7 +34,7 @@ pub(in crate::raft) struct OutgoingSnapshot {
 impl OutgoingSnapshot {
     /// Opens the list of a snapshot's pages, or its single file.
     pub(in crate::raft) fn open(snapshot: Snapshot) -> Result<OutgoingSnapshot, Fault> {
-        let parts = snapshot.has_pages().then(|| snapshot.open_parts()).transpose()?;
+        let parts = snapshot.is_paged().then(|| snapshot.open_parts()).transpose()?;
         let path = if parts.is_some() { snapshot.list_path() } else { snapshot.path.clone() };
         let file = File::open(&path).map_err(|e| Fault::io("open file", &path, e))?;
         let bytes = file.metadata().map_err(|e| Fault::io("look at file", &path, e))?.len();
@@ -94,12 +94,12 @@ impl Transfers {
     }
 
     /// Records that a snapshot could not be opened, so that the scrubber checks its files.
-    pub(in crate::raft) fn mark_suspect(&self) {
+    pub(in crate::raft) fn record_snapshot_failure(&self) {
         self.has_suspect_snapshot.store(true, Ordering::Relaxed);
     }
 
     /// True if a snapshot could not be opened or read since the last call.
-    pub(crate) fn take_suspect(&self) -> bool {
+    pub(crate) fn take_snapshot_failure(&self) -> bool {
         self.has_suspect_snapshot.swap(false, Ordering::Relaxed)
     }
 

@@ -164,7 +164,7 @@ impl ClusterService {
         if info.node != node {
             return Err(absent(&format!("node {} answers there", info.node)));
         }
-        if !info.cluster.is_empty() && info.cluster != self.shared.cluster_text() {
+        if !info.cluster.is_empty() && info.cluster != self.shared.cluster_id_text() {
             let message = format!("node {node} belongs to cluster {}", info.cluster);
             return Err(status::status(Reason::WrongCluster, &message));
         }
@@ -315,7 +315,7 @@ impl ClusterService {
         };
         self.wait_for_status(raft_status.node, has_successor).await?;
         if let Some(node) = to
-            && let Some(skew_ms) = self.shared.consensus.excess_skew_of(node).await
+            && let Some(skew_ms) = self.shared.consensus.voter_skew_if_wrong(node).await
         {
             // With a skewed clock, it would step down at once.
             let clock = describe_skew(skew_ms);

@@ -59,10 +59,10 @@ fn offer_snapshot(shared: &Shared, to: NodeId, index: u64) -> Result<Vec<u8>, Fa
     // An existing snapshot is preferred: the peer then applies more entries itself, and has no gap in its
     // journal.
     let snapshot = match shared.state.current_snapshot()? {
-        Some(current) if current.has_pages() && current.applied.index() >= index => current,
+        Some(current) if current.is_paged() && current.applied.index() >= index => current,
         _ => shared.state.build_snapshot()?,
     };
-    shared.state.suspect_on_corruption(shared.pool.transfers.offer_snapshot(to, snapshot))
+    shared.state.scrub_on_corruption(shared.pool.transfers.offer_snapshot(to, snapshot))
 }
 
 /// Returns the encoded names of the parts in a key range of a snapshot that is being transferred.
@@ -77,7 +77,7 @@ pub(super) async fn list_parts(
 
     let list = move || parts.names(&request.from, &request.until, MAX_PART_NAMES);
     let names = host::blocking(list).await.map_err(task_status)?;
-    let names = shared.state.suspect_on_corruption(names);
+    let names = shared.state.scrub_on_corruption(names);
     let names = names.map_err(|fault| Status::data_loss(fault.to_string()))?;
     Ok(codec::encode(&names).into())
 }

@@ -6,7 +6,7 @@ use super::{Answered, QueryCall, invalid_field, not_found};
 use crate::service::authorization::{Checked, Parties};
 use ::ledger::query::accounts::{self, AccountSums, Keeper};
 use ::ledger::query::book;
-use ::ledger::state::BookingName;
+use ::ledger::state::BookingKey;
 use ::ledger::{Caller, Province, State};
 use list::{AccountList, Part};
 use proto::status;
@@ -26,7 +26,7 @@ impl QueryCall<'_> {
         let (state, header) = self.read_state(request.consistency).await?;
         let absent =
             || not_found("the area has not used this reference, or this certificate may not see its booking");
-        let record = state.bookings.get((area, BookingName::Reference(reference))).ok_or_else(absent)?;
+        let record = state.bookings.get((area, BookingKey::Reference(reference))).ok_or_else(absent)?;
         // An area may see its booking even after the person has moved away.
         let checked = self.viewer.check_parties(&state, &Parties::area(area));
         let checked = checked
@@ -71,7 +71,7 @@ impl QueryCall<'_> {
         list: L,
     ) -> Answered<Checked<BoxStream<L::Message>>> {
         self.wait_until_fresh(consistency.as_ref()).await?;
-        let checked = self.check_keeper(keeper)?;
+        let checked = self.authorize_account_list(keeper)?;
         self.note_access(&match keeper {
             Keeper::Area(area) => format!("the accounts of {area}"),
             Keeper::Province(province) => format!("the accounts of {province}"),
@@ -81,7 +81,7 @@ impl QueryCall<'_> {
 
     /// Refuses a viewer who may not list these accounts. Refuses unknown codes, too, because an empty list
     /// would hide a typing error.
-    fn check_keeper(&self, keeper: Keeper) -> Answered<Checked> {
+    fn authorize_account_list(&self, keeper: Keeper) -> Answered<Checked> {
         let state = self.reader()?;
         let (caller, is_known, message) = match keeper {
             Keeper::Area(area) => {

@@ -26,13 +26,13 @@ struct Filter {
 }
 
 impl Filter {
-    fn matches_occasion(&self, payment: &PaymentRecord) -> bool {
+    fn matches_institution_and_day(&self, payment: &PaymentRecord) -> bool {
         let is_payee =
             |code| matches!(payment.payee, Payee::Institution(institution, _) if institution == code);
         self.institution.is_none_or(is_payee) && self.day.is_none_or(|day| payment.at.day() == day)
     }
 
-    fn matches_sums(&self, amount: Option<Fen>, state: pb::PaymentState) -> bool {
+    fn matches_amount_and_state(&self, amount: Option<Fen>, state: pb::PaymentState) -> bool {
         self.amount.is_none_or(|wanted| amount == Some(wanted))
             && [pb::PaymentState::Unspecified, state].contains(&self.state)
     }
@@ -40,7 +40,8 @@ impl Filter {
     /// Describes the filtered list for the audit log.
     fn description(&self) -> String {
         let institution = self.institution.map(|code| format!(" to {}", code.as_str()));
-        let amount = self.amount.map(|amount| format!(" of {} yuan", wire::format_fen(amount.get().into())));
+        let amount =
+            self.amount.map(|amount| format!(" of {} yuan", wire::format_signed_yuan(amount.get().into())));
         let day = self.day.map(|day| format!(" on {}", wire::format_day(day)));
         format!("the latest payments{}", [institution, amount, day].into_iter().flatten().collect::<String>())
     }
@@ -135,7 +136,7 @@ impl QueryCall<'_> {
         let names = identity.names().unwrap_or_default();
         if let Some(code) = filter.institution.filter(|code| is_party(Parties::institution(*code))) {
             Selection::Institutions(vec![code])
-        } else if identity.reads_everything() {
+        } else if identity.may_read_all() {
             Selection::All
         } else if identity.is_institution() {
             let with_predecessors = |code| {
@@ -161,9 +162,9 @@ impl QueryCall<'_> {
         payment: PaymentNo,
     ) -> Option<Checked<pb::Payment>> {
         let record = &state.payments[payment];
-        let whole_matches = filter.matches_sums(Some(record.amount), wire::payment_state(record));
-        let may_be_partial = !record.legs.is_empty() && !self.viewer.identity().reads_everything();
-        if !filter.matches_occasion(record) || !(whole_matches || may_be_partial) {
+        let whole_matches = filter.matches_amount_and_state(Some(record.amount), wire::payment_state(record));
+        let may_be_partial = !record.legs.is_empty() && !self.viewer.identity().may_read_all();
+        if !filter.matches_institution_and_day(record) || !(whole_matches || may_be_partial) {
             return None;
         }
         // The parties may have to be read from disk, so they come last.
@@ -172,7 +173,10 @@ impl QueryCall<'_> {
         match BillParties::of_payment(state, payment).disclosure(state, self.viewer) {
             Disclosure::Whole => whole_matches.then(details),
             Disclosure::Parts(_) => Some(details()).filter(|part| {
-                filter.matches_sums(wire::amount_from_proto("amount", &part.amount).ok(), part.state())
+                filter.matches_amount_and_state(
+                    wire::amount_from_proto("amount", &part.amount).ok(),
+                    part.state(),
+                )
             }),
         }
     }

@@ -2,7 +2,7 @@
 
 use super::pagination::{page_rows, read_token, scan_page};
 use super::{Answered, QueryCall, invalid_field};
-use crate::health::audit_log::LookKind;
+use crate::health::audit_log::AccessKind;
 use crate::service::authorization::{Checked, Parties};
 use crate::service::redaction::{BillParties, Disclosure};
 use ::ledger::query::{bills, history};
@@ -45,7 +45,7 @@ impl QueryCall<'_> {
         };
         let select = |&payment: &PaymentNo| {
             let is_last = match is_donor {
-                true => bills::is_last_of_donor(&state, payment, person),
+                true => bills::is_donors_last_payment(&state, payment, person),
                 false => bills::last_payment(&state, payment) == payment,
             };
             // The filter sees only what the viewer does, so that nobody finds a hidden amount by trying.
@@ -90,8 +90,8 @@ impl QueryCall<'_> {
         let later = bills::later(state, state.refunds[recovery].payment).into_iter();
         let later = later.filter(|payment| self.viewer.may_see(state, *payment));
         let bill = self.bill_row(state, last, last);
-        self.note_persons_in(
-            LookKind::Payment,
+        self.note_access_to_persons(
+            AccessKind::Payment,
             once(bill.beneficiary.clone()),
             &format!("payment {}", bill.payment),
         );

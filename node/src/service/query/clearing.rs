@@ -52,9 +52,9 @@ impl QueryCall<'_> {
         let AreaFilter { area, own } = self.area_filter(&request.area)?;
         let parties = PartyFilter {
             area,
-            payer: wire::province_if_given("payer_province", &request.payer_province)
+            payer: wire::optional_province_from_proto("payer_province", &request.payer_province)
                 .map_err(invalid_field)?,
-            payee: wire::province_if_given("payee_province", &request.payee_province)
+            payee: wire::optional_province_from_proto("payee_province", &request.payee_province)
                 .map_err(invalid_field)?,
             either: None,
         };
@@ -84,11 +84,12 @@ impl QueryCall<'_> {
         let AreaFilter { area, own } = self.area_filter(&request.area)?;
         let parties = PartyFilter {
             area,
-            payer: wire::province_if_given("payer_province", &request.payer_province)
+            payer: wire::optional_province_from_proto("payer_province", &request.payer_province)
                 .map_err(invalid_field)?,
-            payee: wire::province_if_given("payee_province", &request.payee_province)
+            payee: wire::optional_province_from_proto("payee_province", &request.payee_province)
                 .map_err(invalid_field)?,
-            either: wire::province_if_given("province", &request.province).map_err(invalid_field)?,
+            either: wire::optional_province_from_proto("province", &request.province)
+                .map_err(invalid_field)?,
         };
         let checked = own.map_or_else(|| self.viewer.authorize_area_sums(), Ok)?;
         let pb::ListClearingRequest { payer_province, payee_province, province, .. } = &request;

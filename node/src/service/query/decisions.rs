@@ -76,7 +76,7 @@ impl QueryCall<'_> {
         let (found, header) = {
             let (state, header) = self.read_state(request.consistency).await?;
             let submission = state.find_submission(position).ok_or_else(|| not_found(NOT_SHOWN))?;
-            let is_visible = self.answers_for(&state, submission) || self.sees_record_at(&state, position);
+            let is_visible = self.may_see_sender(&state, submission) || self.sees_record_at(&state, position);
             (Found::new(&state, submission, position, is_visible), header)
         };
         let decision = self.complete(BTreeMap::from([(position, found)])).await?.pop();
@@ -101,7 +101,7 @@ impl QueryCall<'_> {
                 let login = wire::reference_from_proto("name", &person).map_err(invalid_field)?;
                 let keys = [key, SenderKey::Staff(login)];
                 let (found, next) =
-                    self.scan_clerk(&state, office, keys, read_token(&filter, token)?, limit)?;
+                    self.scan_clerk_decisions(&state, office, keys, read_token(&filter, token)?, limit)?;
                 (found, (next != [None, None]).then(|| make_token(&filter, &next)))
             } else {
                 let (found, next) = self.scan_decisions(&state, key, read_token(&filter, token)?, limit)?;
@@ -129,7 +129,7 @@ impl QueryCall<'_> {
     }
 
     /// Merges the decisions of a clerk's certificate with those the office sent under that login.
-    fn scan_clerk(
+    fn scan_clerk_decisions(
         &self,
         state: &State,
         office: Office,
@@ -177,7 +177,7 @@ impl QueryCall<'_> {
             if scanned == MAX_SCANNED_SUBMISSIONS {
                 return Ok((found, Some(last)));
             }
-            if !self.answers_for(state, submission) {
+            if !self.may_see_sender(state, submission) {
                 continue;
             }
             for position in (first..=last.offset).rev().map(|offset| Position { index, offset }) {
@@ -191,9 +191,9 @@ impl QueryCall<'_> {
     }
 
     /// True if the sender is the viewer or belongs to its province or area, or the viewer reads everything.
-    fn answers_for(&self, state: &State, submission: SubmissionNo) -> bool {
+    fn may_see_sender(&self, state: &State, submission: SubmissionNo) -> bool {
         let name = state.sender(submission).name;
-        self.viewer.identity().reads_everything()
+        self.viewer.identity().may_read_all()
             || self.viewer.identity().is_gateway_named(name.as_str())
             || employer(name).is_some_and(|owner| self.viewer.reads_for(state, &owner))
     }

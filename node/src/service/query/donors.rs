@@ -1,7 +1,7 @@
 //! The query with which a province learns from its own node that a patient has no donors.
 
 use super::{Answered, QueryCall, invalid_field};
-use crate::health::audit_log::LookKind;
+use crate::health::audit_log::AccessKind;
 use crate::service::authorization::Checked;
 use crate::service::person_key;
 use ::ledger::query::history::payments;
@@ -17,8 +17,8 @@ impl QueryCall<'_> {
         let (state, header) = self.read_state(Some(self.shared.caught_up())).await?;
         let mut response = pb::CheckDonorsResponse { header, has_no_donors: true, ..Default::default() };
         if let Some(person) = state.find_person(id) {
-            self.note_persons_in(
-                LookKind::Forecast,
+            self.note_access_to_persons(
+                AccessKind::Forecast,
                 [wire::format_person(state.current_id(person))].into_iter(),
                 "a check for donors",
             );

@@ -4,8 +4,8 @@
 //! journal, so the audit log records each as an access to the persons involved.
 
 use super::{Answered, QueryCall};
-use crate::health::audit_log::LookKind;
-use crate::propose::screening::MEETS_BUG;
+use crate::health::audit_log::AccessKind;
+use crate::propose::screening::WOULD_PANIC_MESSAGE;
 use crate::service::authorization::{Checked, Visible, authorize_transaction};
 use crate::service::{fault_status, parse_client_transaction};
 use ::ledger::state::PersonNo;
@@ -32,9 +32,9 @@ impl QueryCall<'_> {
         let checked = authorize_transaction(self.shared, self.viewer.identity(), &transaction).await?;
         self.wait_until_fresh(request.consistency.as_ref()).await?;
         let outcome = self.shared.state.dry_run(self.attempt, now, &transaction).map_err(fault_status)?;
-        let outcome = outcome.ok_or_else(|| status::bad_field("transaction.call", MEETS_BUG))?;
+        let outcome = outcome.ok_or_else(|| status::bad_field("transaction.call", WOULD_PANIC_MESSAGE))?;
 
-        let fields = TRANSACTION.write_short(&message);
+        let fields = TRANSACTION.write_compact(&message);
         let reader = self.reader()?;
         let mut persons = Vec::new();
         add_named_persons(&reader, "", &fields, &mut persons);
@@ -47,7 +47,7 @@ impl QueryCall<'_> {
             _ => "a forecast".to_owned(),
         };
         let ids = persons.into_iter().map(|person| wire::format_person(reader.current_id(person)));
-        self.note_persons_in(LookKind::Forecast, ids, &occasion);
+        self.note_access_to_persons(AccessKind::Forecast, ids, &occasion);
 
         if let (Outcome::Refused(Refusal::InstitutionUnknown, _), Caller::Institution(code)) =
             (&outcome, transaction.caller)

@@ -4,7 +4,7 @@ use super::pagination::{page_rows, read_token, truncate_page};
 use super::{Answered, QueryCall, invalid_field};
 use crate::service::authorization::Checked;
 use ::ledger::query::history::{aid, applications, bookings, grants, payments};
-use ::ledger::state::{BookingName, BookingNo, GrantNo, PaymentNo};
+use ::ledger::state::{BookingKey, BookingNo, GrantNo, PaymentNo};
 use ::ledger::{PaymentId, Position};
 use proto::status;
 use proto::v1::{self as pb, Side};
@@ -91,8 +91,8 @@ impl QueryCall<'_> {
         let to_proto = |booking: BookingNo| {
             let (area, name) = state.bookings.key(booking);
             let reference = match name {
-                BookingName::Reference(reference) => Some(reference),
-                BookingName::Position(_) | BookingName::Second(_) => None,
+                BookingKey::Reference(reference) => Some(reference),
+                BookingKey::Position(_) | BookingKey::Second(_) => None,
             };
             wire::booking_to_proto(&state, area, reference, &state.bookings[booking])
         };

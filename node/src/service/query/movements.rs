@@ -19,7 +19,8 @@ impl QueryCall<'_> {
         request: pb::ListMovementsRequest,
     ) -> Answered<Checked<pb::ListMovementsResponse>> {
         let month = wire::month_from_proto("month", &request.month).map_err(invalid_field)?;
-        let province = wire::province_if_given("province", &request.province).map_err(invalid_field)?;
+        let province =
+            wire::optional_province_from_proto("province", &request.province).map_err(invalid_field)?;
         let AreaFilter { area, own } = self.area_filter(&request.area)?;
         let checked =
             own.map_or_else(|| self.viewer.authorize_provinces(&*self.reader()?, &[province]), Ok)?;

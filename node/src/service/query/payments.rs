@@ -1,7 +1,7 @@
 //! Queries for single payments, bills, holds and refunds, each redacted for the viewer.
 
 use super::{Answered, QueryCall, invalid_field, not_found};
-use crate::health::audit_log::LookKind;
+use crate::health::audit_log::AccessKind;
 use crate::service::authorization::{Checked, Parties};
 use crate::service::redaction::{BillParties, Disclosure};
 use ::ledger::query::sources::{self, Obstacle};
@@ -43,7 +43,7 @@ impl QueryCall<'_> {
             Disclosure::Parts(parts) => parts.hold(&state, hold),
         };
         let persons = once(&hold.beneficiary).chain(hold.legs.iter().map(|leg| &leg.donor));
-        self.note_persons_in(LookKind::Payment, persons.cloned(), &format!("hold {}", hold.hold));
+        self.note_access_to_persons(AccessKind::Payment, persons.cloned(), &format!("hold {}", hold.hold));
         Ok(checked.covers(pb::GetHoldResponse { header, hold: Some(hold) }))
     }
 
@@ -73,7 +73,11 @@ impl QueryCall<'_> {
     /// Buffers an audit log entry for the persons that a payment shows.
     pub fn note_payment(&self, payment: &pb::Payment) {
         let persons = once(&payment.beneficiary).chain(payment.legs.iter().map(|leg| &leg.donor));
-        self.note_persons_in(LookKind::Payment, persons.cloned(), &format!("payment {}", payment.payment));
+        self.note_access_to_persons(
+            AccessKind::Payment,
+            persons.cloned(),
+            &format!("payment {}", payment.payment),
+        );
     }
 
     /// Returns an institution's payments with this reference, as far as the viewer may see them, the newest
@@ -138,7 +142,7 @@ impl QueryCall<'_> {
         let found =
             found.ok_or_else(|| not_found("no revision or payment of this bill has been accepted"))?;
         let payments: Vec<_> =
-            found.payments.iter().map(|payment| self.issuers_view(&state, *payment)).collect();
+            found.payments.iter().map(|payment| self.payment_for_issuer(&state, *payment)).collect();
         payments.iter().for_each(|payment| self.note_payment(payment));
         let row = found.payments.first().map(|last| bills::row(&state, *last));
         let bill = pb::BillRecord {
@@ -176,7 +180,7 @@ impl QueryCall<'_> {
     }
 
     /// A payment unredacted, for the bill's issuer, who has seen it in a result.
-    fn issuers_view(&self, state: &State, payment: PaymentNo) -> pb::Payment {
+    fn payment_for_issuer(&self, state: &State, payment: PaymentNo) -> pb::Payment {
         self.details(state, payment, Disclosure::Whole)
     }
 
@@ -241,7 +245,7 @@ fn change_to_proto(change: bill::Change) -> pb::BillChange {
     pb::BillChange {
         decision: change.position.to_string(),
         at: Some(wire::stamp_to_proto(change.at)),
-        paying: wire::format_fen(change.paying),
+        paying: wire::format_signed_yuan(change.paying),
     }
 }
 

@@ -4,7 +4,7 @@
 use super::{Answered, QueryCall, invalid_field, not_found};
 use crate::listener::Origin;
 use crate::service::authorization::{Checked, Parties};
-use crate::service::long_answer::{self, AnswerSender, Kind};
+use crate::service::long_answer::{self, Kind, ResponseSender};
 use crate::service::shared::Shared;
 use crate::service::task_status;
 use ::ledger::query::reconcile::{DayPage, ReconcileRow, Reconciler, Totals, debts, page};
@@ -146,7 +146,7 @@ async fn send_rows(
     shared: &Arc<Shared>,
     origin: Origin,
     query: ReconcileQuery,
-    sender: &AnswerSender<pb::ReconcileResponse>,
+    sender: &ResponseSender<pb::ReconcileResponse>,
 ) -> Result<(), Status> {
     let mut totals = Totals::new();
     let mut after = None;

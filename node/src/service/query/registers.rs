@@ -96,7 +96,9 @@ impl QueryCall<'_> {
                 lost_bills,
                 withdrawn_at,
                 restored_at: Some(wire::stamp_to_proto(restore.at)),
-                lost_after: Some(wire::stamp_to_proto(restore.unfinished_loss(&reader, &provinces, awaited))),
+                lost_after: Some(wire::stamp_to_proto(
+                    restore.unrecovered_since(&reader, &provinces, awaited),
+                )),
                 awaits_file: awaited.is_some(),
                 catching_up,
                 losses: losses.into_iter().map(loss_to_proto).collect(),

@@ -39,7 +39,7 @@ impl QueryCall<'_> {
         let Some(checked) = self.viewer.check_supervisor("") else {
             return Err(status::status(Reason::CallerNotYours, "risks are shown to agencies and auditors"));
         };
-        let selection = match self.viewer.identity().reads_everything() {
+        let selection = match self.viewer.identity().may_read_all() {
             true => Selection::All,
             false => state.select_areas(|area| self.viewer.is_party(state, &Parties::area(area))),
         };

@@ -10,7 +10,7 @@ use ::ledger::state::{PersonNo, RelationNo};
 use proto::v1 as pb;
 
 /// The maximum number of a donor's relations that are examined. The state is locked meanwhile.
-const MAX_GIVEN: usize = 32;
+const MAX_EXAMINED_RELATIONS: usize = 32;
 
 impl QueryCall<'_> {
     pub async fn get_spendable(
@@ -28,7 +28,7 @@ impl QueryCall<'_> {
         let query = |state: &State| {
             let person = state.find_person(id).filter(|person| self.viewer.may_see(state, *person))?;
             let own = wire::spendable_to_proto(state, person, &spendable(state, person, institution));
-            Some(pb::Spendable { given: given_sources(state, person), ..own })
+            Some(pb::Spendable { given: sources_as_donor(state, person), ..own })
         };
         let (index, found) = self
             .shared
@@ -45,7 +45,7 @@ impl QueryCall<'_> {
 
 /// For each active relation of a donor: what it would pay of a bill in the beneficiary's area, or why it
 /// would not pay.
-fn given_sources(state: &State, donor: PersonNo) -> Vec<pb::Source> {
+fn sources_as_donor(state: &State, donor: PersonNo) -> Vec<pb::Source> {
     let source = |relation: RelationNo| {
         let bill = spendable(state, state.owner(state.relations[relation].beneficiary), None);
         let source = bill.sources.into_iter().find(|source| source.relation == Some(relation))?;
@@ -53,5 +53,5 @@ fn given_sources(state: &State, donor: PersonNo) -> Vec<pb::Source> {
         Some(wire::source_to_proto(state, Source { obstacle, ..source }))
     };
     let active = given(state, donor, None).filter(|relation| state.relations[*relation].is_active());
-    active.take(MAX_GIVEN).filter_map(source).collect()
+    active.take(MAX_EXAMINED_RELATIONS).filter_map(source).collect()
 }

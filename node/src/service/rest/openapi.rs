@@ -2,7 +2,7 @@
 
 use super::limits::Limits;
 use super::{FEED_PAGE_PATH, REQUEST_ID_PATH, applications, feed_method, operations, paths};
-use super::{OPENAPI, in_current_version};
+use super::{OPENAPI, to_v2_path};
 use prost_reflect::{
     EnumDescriptor, FieldDescriptor, FileDescriptor, Kind, MessageDescriptor, MethodDescriptor,
 };
@@ -282,7 +282,7 @@ fn routes(file: &str) -> Vec<Route> {
     let feed_page = Route { path: FEED_PAGE_PATH.into(), method: feed_method(), is_post: false };
     let mut routes: Vec<Route> = gets.chain(posts).chain([feed_page]).collect();
     routes.sort_by_key(|Route { path, .. }| {
-        file.find(&format!("\"{}\": {{", in_current_version(path))).unwrap_or(usize::MAX)
+        file.find(&format!("\"{}\": {{", to_v2_path(path))).unwrap_or(usize::MAX)
     });
     routes
 }
@@ -304,7 +304,7 @@ fn document(routes: &[Route]) -> Value {
     for Route { path, method, is_post } in routes {
         let operation = operation(&mut schemas, path, method, *is_post);
         let verb = if *is_post { "post" } else { "get" };
-        paths.insert(in_current_version(path), json!({verb: operation}));
+        paths.insert(to_v2_path(path), json!({verb: operation}));
     }
     let text = json!({"type": "string"});
     let id = json!({"type": "object", "properties": {"request_id": text}, "required": ["request_id"], "additionalProperties": true});
@@ -313,7 +313,7 @@ fn document(routes: &[Route]) -> Value {
         "default": {"$ref": "#/components/responses/Error"},
     });
     paths.insert(
-        in_current_version(REQUEST_ID_PATH),
+        to_v2_path(REQUEST_ID_PATH),
         json!({"get": {
             "operationId": "NewRequestId", "tags": ["Transactions"], "description": "Makes a new request id.",
             "parameters": [], "responses": responses,

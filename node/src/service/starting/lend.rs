@@ -4,7 +4,7 @@ use super::{StartingNode, refusal};
 use crate::offline::data_dir::DataDir;
 use crate::raft::load_members;
 use crate::raft::salvage::Salvage;
-use crate::service::peer::copy_refusal;
+use crate::service::peer::restored_from_copy_error;
 use crate::service::peer::serve_snapshot::{MAX_RESPONSE_BYTES, wanted_parts};
 use crate::service::{fault_status, task_status};
 use crate::trust::identity::Identity;
@@ -19,7 +19,7 @@ use tonic::{Request, Status};
 
 /// The files of a starting node. The startup code and the peers read them, and only the startup code changes
 /// them.
-pub(crate) struct LentFiles {
+pub(crate) struct StartupFiles {
     dir: PathBuf,
     is_copy: bool,
     /// The log, read on first use. The lock is held while its files are read or replaced.
@@ -28,10 +28,10 @@ pub(crate) struct LentFiles {
     state: RwLock<Option<State>>,
 }
 
-impl LentFiles {
-    pub fn new(data_dir: &DataDir) -> LentFiles {
+impl StartupFiles {
+    pub fn new(data_dir: &DataDir) -> StartupFiles {
         let dir = data_dir.path.clone();
-        LentFiles { dir, is_copy: data_dir.is_copy(), log: Mutex::default(), state: RwLock::default() }
+        StartupFiles { dir, is_copy: data_dir.is_copy(), log: Mutex::default(), state: RwLock::default() }
     }
 
     /// The readable records of the log. It blocks.
@@ -52,7 +52,7 @@ impl LentFiles {
     }
 
     /// Shares the state with peers, or withdraws it. It blocks.
-    pub fn lend_state(&self, state: Option<State>) {
+    pub fn share_state(&self, state: Option<State>) {
         *self.state.write() = state;
     }
 
@@ -62,7 +62,7 @@ impl LentFiles {
 
     fn is_member(&self, node: u64) -> bool {
         let is_saved = load_members(&self.dir).is_some_and(|members| members.contains_key(&node));
-        is_saved || self.log().is_ok_and(|log| log.names_member(node))
+        is_saved || self.log().is_ok_and(|log| log.has_member(node))
     }
 }
 
@@ -86,7 +86,7 @@ impl StartingNode {
     async fn read_for<T: Send + 'static>(
         self: Arc<Self>,
         peer: u64,
-        read: impl FnOnce(&LentFiles) -> Result<T, Status> + Send + 'static,
+        read: impl FnOnce(&StartupFiles) -> Result<T, Status> + Send + 'static,
     ) -> Result<T, Status> {
         let checked = move || if self.files.is_member(peer) { read(&self.files) } else { Err(refusal()) };
         host::blocking(checked).await.map_err(task_status)?
@@ -112,7 +112,7 @@ impl StartingNode {
     ) -> Result<pb::DescribeLogResponse, Status> {
         let header = self.check_header(&request, request.get_ref().header.as_ref())?;
         if self.files.is_copy {
-            return Err(copy_refusal());
+            return Err(restored_from_copy_error());
         }
         let described = self.read_for(header.to, |files| {
             let membership = files.with_state(|state| state.applied().membership).unwrap_or_default();

@@ -83,7 +83,7 @@ impl Sources<'_> {
                 (None, _) => false,
                 (Some(records), Verifier::Checksums) => records.is_vouched,
                 (Some(records), Verifier::Tree(anchor)) => {
-                    self.leads_to_anchor(node, &member, range.first, records, anchor).await?
+                    self.verify_against_anchor(node, &member, range.first, records, anchor).await?
                 }
             };
             if is_verified {
@@ -96,7 +96,7 @@ impl Sources<'_> {
     }
 
     /// Asks a node to prove the records that it has sent from the index `first` on.
-    async fn leads_to_anchor(
+    async fn verify_against_anchor(
         &self,
         node: NodeId,
         member: &Member,
@@ -131,8 +131,8 @@ impl Sources<'_> {
         anchor: Anchor,
     ) -> Option<PageProof> {
         let size = self.task.notary.leaf_position(first)?;
-        let before = self.task.heads.fetch_tree_ends(node, member, size, 0);
-        let after = self.task.heads.fetch_tree_ends(node, member, anchor.size, size + entries);
+        let before = self.task.heads.fetch_tree_frontier(node, member, size, 0);
+        let after = self.task.heads.fetch_tree_frontier(node, member, anchor.size, size + entries);
         let (before, after) = timeout(PROOF_TIMEOUT, futures::future::join(before, after)).await.ok()?;
         Some(PageProof { ends: before?.levels, consistency: after?.consistency })
     }

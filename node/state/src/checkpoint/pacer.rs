@@ -4,7 +4,7 @@ use parking_lot::Mutex;
 use std::time::{Duration, Instant};
 
 /// A checkpoint works for this time, and then pauses.
-const WORK: Duration = Duration::from_millis(1);
+const WORK_SLICE: Duration = Duration::from_millis(1);
 const PAUSE: Duration = Duration::from_millis(2);
 /// A ledger without an entry for this time is idle.
 const IDLE_AFTER: Duration = Duration::from_millis(50);
@@ -24,7 +24,7 @@ impl Pacer {
     /// Pauses if it is time to. The ledger must not be locked.
     pub(super) fn pace(&self) {
         let is_busy = self.last_entry.lock().is_some_and(|time| time.elapsed() < IDLE_AFTER);
-        if is_busy && self.last_pause.lock().is_none_or(|time| time.elapsed() >= WORK) {
+        if is_busy && self.last_pause.lock().is_none_or(|time| time.elapsed() >= WORK_SLICE) {
             std::thread::sleep(PAUSE);
             *self.last_pause.lock() = Some(Instant::now());
         }

@@ -10,7 +10,7 @@ use std::sync::atomic::Ordering;
 
 /// A gap that is worth filling, because the retention limit would keep at least part of it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct WantedGap {
+pub struct BackfillGap {
     /// The missing entries.
     pub gap: Gap,
     /// How many bytes of the gap's newest entries fit within the retention limit. None if there is no limit.
@@ -42,10 +42,10 @@ impl JournalFiles {
 
     /// The gaps that are worth filling, the newest first. Pruned ranges are excluded, or they would be
     /// fetched again and again.
-    pub(crate) fn wanted_gaps(&self) -> Vec<WantedGap> {
-        let gaps = self.open_gaps(&self.backfills()).into_iter().rev();
+    pub(crate) fn gaps_to_backfill(&self) -> Vec<BackfillGap> {
+        let gaps = self.unfilled_gaps(&self.backfills()).into_iter().rev();
         let Some(keep_bytes) = self.keep_bytes else {
-            return gaps.map(|gap| WantedGap { gap, room: None }).collect();
+            return gaps.map(|gap| BackfillGap { gap, room: None }).collect();
         };
         let files = self.closed_files();
         let pruned_from = self.pruned_from.load(Ordering::Relaxed);
@@ -54,7 +54,7 @@ impl JournalFiles {
             let room = keep_bytes.saturating_sub(newer.clone().sum());
             // Pruning leaves up to one file's size unused, so require more room than that.
             let has_room = room > newer.max().unwrap_or(0);
-            (has_room && gap.first > pruned_from).then_some(WantedGap { gap, room: Some(room) })
+            (has_room && gap.first > pruned_from).then_some(BackfillGap { gap, room: Some(room) })
         };
         gaps.map_while(wanted).collect()
     }

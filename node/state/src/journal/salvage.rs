@@ -7,7 +7,7 @@ use super::segment::backfill::BackfillFile;
 use super::segment::repair::derive_mark;
 use super::segment::{
     self, FIRST_RECORD_OFFSET, Gap, NextRecord, RecordReader, SegmentEnd, StoredRecord, add_gap,
-    claimed_index,
+    peek_record_index,
 };
 use super::{Journal, JournalRecord, decode_record, decompress_record};
 use crate::{StateSettings, files};
@@ -80,7 +80,7 @@ impl SourceFile {
     /// The intact record with which these bytes begin, and its length. Its index must be at least `lowest`.
     fn record_at(&self, bytes: &[u8], lowest: u64) -> Result<Option<(StoredRecord, usize)>, Fault> {
         // Check the index first, so that the byte-by-byte search rarely has to compute a checksum.
-        if !claimed_index(bytes).is_some_and(|index| (lowest..=self.last).contains(&index)) {
+        if !peek_record_index(bytes).is_some_and(|index| (lowest..=self.last).contains(&index)) {
             return Ok(None);
         }
         let mut records = RecordReader::of(bytes);

@@ -359,7 +359,7 @@ impl StoredRecord {
 }
 
 /// The index in the head of a record, which is not verified. None if the bytes are too few.
-pub(super) fn claimed_index(bytes: &[u8]) -> Option<u64> {
+pub(super) fn peek_record_index(bytes: &[u8]) -> Option<u64> {
     Some(u64::from_le_bytes(bytes.get(INDEX_FIELD)?.try_into().ok()?))
 }
 

@@ -2,7 +2,7 @@
 //! applied meanwhile.
 
 use crate::poison::catch_panic;
-use crate::read::sheet::ScratchSheet;
+use crate::read::sheet::SpillingWorksheet;
 use crate::recovery::load;
 use crate::store::parts::END_NAME;
 use crate::store::reader::CheckpointReader;
@@ -90,7 +90,7 @@ impl State {
         let settings = self.inner.settings.for_audit();
         let memory = settings.memory_bytes.unwrap_or(usize::MAX);
         let mut sheet =
-            ScratchSheet::new(&inner.dir.join("snap"), ledger::audit::worksheet_cells(ledger), memory)?;
+            SpillingWorksheet::new(&inner.dir.join("snap"), ledger::audit::worksheet_cells(ledger), memory)?;
         let mut context = AuditContext { ledger, settings, should_continue };
 
         // A record that cannot be read has poisoned the state already. Any other panic ends only the audit.

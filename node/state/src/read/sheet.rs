@@ -20,7 +20,7 @@ struct Slot {
 }
 
 /// An array of an audit's running totals that takes a limited amount of memory.
-pub(crate) struct ScratchSheet {
+pub(crate) struct SpillingWorksheet {
     path: PathBuf,
     /// None if all numbers fit into memory.
     file: Option<File>,
@@ -30,10 +30,10 @@ pub(crate) struct ScratchSheet {
     error: Option<io::Error>,
 }
 
-impl ScratchSheet {
+impl SpillingWorksheet {
     /// Creates a sheet of `cells` cells that takes `memory` bytes at most. Fails if its file would take more than half of
     /// the free space in the folder.
-    pub(crate) fn new(folder: &Path, cells: u64, memory: usize) -> Result<ScratchSheet, Fault> {
+    pub(crate) fn new(folder: &Path, cells: u64, memory: usize) -> Result<SpillingWorksheet, Fault> {
         let path = folder.join("audit.tmp");
         let needed = cells.div_ceil(CELLS_PER_SLOT as u64);
         let slots = needed.min((memory / SLOT_BYTES) as u64).max(1);
@@ -44,7 +44,7 @@ impl ScratchSheet {
         }
         let slots =
             (0..slots).map(|number| Slot { number, has_changed: false, bytes: [0; SLOT_BYTES] }).collect();
-        Ok(ScratchSheet { path, file, slots, error: None })
+        Ok(SpillingWorksheet { path, file, slots, error: None })
     }
 
     /// Fails if the file could not be read or written.
@@ -87,7 +87,7 @@ fn unlinked_file(path: &Path, bytes: u64) -> io::Result<File> {
     Ok(file)
 }
 
-impl ledger::audit::Worksheet for ScratchSheet {
+impl ledger::audit::Worksheet for SpillingWorksheet {
     fn get(&mut self, cell: u64) -> i128 {
         let (slot, offset) = self.slot(cell);
         i128::from_le_bytes(
@@ -114,7 +114,7 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder");
         let mut rng = SmallRng::seed_from_u64(1);
         for memory in [0, 3 * SLOT_BYTES, 1 << 20] {
-            let mut sheet = ScratchSheet::new(folder.path(), 1_001, memory).expect("a sheet");
+            let mut sheet = SpillingWorksheet::new(folder.path(), 1_001, memory).expect("a sheet");
             let mut model = vec![0; 1_001];
             for _ in 0..5_000 {
                 let cell = rng.random_range(0..1_001);
@@ -132,7 +132,8 @@ mod tests {
     #[test]
     fn a_sheet_that_would_fill_the_disk_is_refused() {
         let folder = tempfile::tempdir().expect("a folder");
-        let refused = ScratchSheet::new(folder.path(), 1 << 56, 1 << 10).err().expect("no disk is so large");
+        let refused =
+            SpillingWorksheet::new(folder.path(), 1 << 56, 1 << 10).err().expect("no disk is so large");
         assert!(refused.to_string().contains("df -h"), "{refused}");
     }
 }

@@ -43,7 +43,7 @@ impl State {
 
         // Only the tails of the tables are loaded now.
         let settings = StateSettings { memory_bytes: Some(READ_VIEW_MEMORY_BYTES), ..inner.settings.clone() };
-        let load = || disk.store.mark_on_corruption(load::without_requests(&disk, &settings));
+        let load = || disk.store.mark_on_corruption(load::load_without_requests(&disk, &settings));
         let ledger = inner.poison.run("read state", &inner.dir, load)?;
         Ok(ReadView { applied, ledger, settings })
     }

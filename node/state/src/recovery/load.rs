@@ -42,7 +42,7 @@ pub(crate) fn lazily(
 }
 
 /// Like [`lazily`], but without the stored answers to requests, of which there are millions.
-pub(crate) fn without_requests(
+pub(crate) fn load_without_requests(
     disk: &Arc<CheckpointReader>,
     settings: &StateSettings,
 ) -> Result<Box<ledger::State>, Fault> {

@@ -18,7 +18,7 @@ pub fn needs_snapshot(fault: &Fault, dir: &Path) -> bool {
 
 /// Quarantines the snapshots with a damaged head, if an intact snapshot and the log after `purged` can
 /// rebuild the state. Returns true if any were moved.
-pub fn replace_snapshots_by_log(dir: &Path, purged: u64) -> Result<bool, Fault> {
+pub fn quarantine_damaged_snapshots(dir: &Path, purged: u64) -> Result<bool, Fault> {
     let (intact, damaged) = snapshot::list(&dir.join("snap"), None)?;
     if damaged.is_empty() || intact.first().map_or(0, |newest| newest.applied.index()) < purged {
         return Ok(false);
@@ -106,7 +106,7 @@ impl SalvagedSnapshot {
                 let candidate = SalvagedSnapshot { applied: applied.clone(), path: path.clone(), fallbacks };
                 match candidate.source().and_then(|mut source| source.verify()) {
                     Ok(()) => return Ok(Some(candidate)),
-                    Err(fault) if fault.is_passing() => return Err(fault),
+                    Err(fault) if fault.is_transient_io() => return Err(fault),
                     Err(fault) => tracing::warn!(%fault, "a snapshot is not whole"),
                 }
             }

@@ -39,7 +39,7 @@ pub(super) enum RecoveryError {
 
 impl From<Fault> for RecoveryError {
     fn from(fault: Fault) -> RecoveryError {
-        if fault.is_passing() || fault.is_panic() || matches!(fault, Fault::Outdated { .. }) {
+        if fault.is_transient_io() || fault.is_panic() || matches!(fault, Fault::Outdated { .. }) {
             RecoveryError::Fault(fault)
         } else {
             RecoveryError::Rebuild(fault.to_string())
@@ -63,7 +63,7 @@ pub(super) fn open(dir: &Path, number: u64, settings: &StateSettings, poison: &A
         // A record that cannot be read unwinds the thread, too.
         poison.check()?;
         let steps = attempt.progress.load(Ordering::Relaxed);
-        let disk_works = is_working(&folder);
+        let disk_works = is_disk_responsive(&folder);
         if let Ok(late) = attempt.result.recv_timeout(WATCHDOG_INTERVAL) {
             break late?;
         }
@@ -91,7 +91,7 @@ pub(super) fn open(dir: &Path, number: u64, settings: &StateSettings, poison: &A
 }
 
 /// True if the files of a generation can be read and synced within `PROBE_TIMEOUT`.
-fn is_working(folder: &Path) -> bool {
+fn is_disk_responsive(folder: &Path) -> bool {
     let folder = folder.to_owned();
     let probe = host::start_thread("probe-disk", move || host::probe_files(&folder));
     probe.is_ok_and(|probe| matches!(probe.recv_timeout(PROBE_TIMEOUT), Ok(Ok(()))))
@@ -126,7 +126,7 @@ impl Attempt {
 
     /// Waits for the result, as long as the thread lives and makes progress.
     fn wait(&self, folder: &Path, settings: &StateSettings) -> Result<Opened, RecvTimeoutError> {
-        let sled_bytes = files::tree_bytes(&folder.join("index"));
+        let sled_bytes = files::dir_size(&folder.join("index"));
         let timeout = settings.open_timeout * (1 + (sled_bytes / BYTES_PER_OPEN_TIMEOUT) as u32);
         let mut seen_steps = 0;
         let mut last_progress = Instant::now();

@@ -108,15 +108,15 @@ impl State {
 
     /// Passes on the result of reading the checkpoint or a snapshot. If it reports corruption, the checkpoint
     /// and all snapshots are scrubbed next.
-    pub fn suspect_on_corruption<T>(&self, result: Result<T, Fault>) -> Result<T, Fault> {
+    pub fn scrub_on_corruption<T>(&self, result: Result<T, Fault>) -> Result<T, Fault> {
         if matches!(result, Err(Fault::Corrupt { .. })) {
-            self.suspect_parts();
+            self.request_parts_scrub();
         }
         result
     }
 
     /// Marks the checkpoint and the snapshots as suspect, so that they are scrubbed next.
-    pub fn suspect_parts(&self) {
+    pub fn request_parts_scrub(&self) {
         let targets = self.scrub_targets().into_iter().map(|(target, _)| target);
         let targets =
             targets.filter(|target| matches!(target, ScrubTarget::Checkpoint | ScrubTarget::Snapshot(_)));
@@ -218,10 +218,10 @@ impl StateScrub {
             }
             ScrubTarget::Journal(first) => ScrubCursor::Journal(SegmentScrub::new(*first)),
             ScrubTarget::Backfill(first) => ScrubCursor::Journal(SegmentScrub::of_backfill(*first)),
-            ScrubTarget::Marks => return self.repair_marks().map(|()| ScrubStep::Done),
+            ScrubTarget::Marks => return self.repair_metadata_files().map(|()| ScrubStep::Done),
             ScrubTarget::Snapshot(_) => match self.open_snapshot() {
                 Ok(cursor) => cursor,
-                Err(fault) if fault.is_passing() => return Err(fault),
+                Err(fault) if fault.is_transient_io() => return Err(fault),
                 Err(damage) => return self.replace_snapshot(&damage),
             },
         };
@@ -231,7 +231,7 @@ impl StateScrub {
     /// Opens the snapshot to be scrubbed. A single-file snapshot is verified at once.
     fn open_snapshot(&self) -> Result<ScrubCursor, Fault> {
         let Some(snapshot) = self.snapshot() else { return Ok(ScrubCursor::End) };
-        if !snapshot.has_pages() {
+        if !snapshot.is_paged() {
             snapshot::verify(&snapshot.path, None)?;
             return Ok(ScrubCursor::End);
         }
@@ -255,7 +255,7 @@ impl StateScrub {
                 self.damaged = checked.damaged;
                 Ok(self.advance(ScrubCursor::Page { parts, next: checked.next }, checked.bytes))
             }
-            Err(fault) if fault.is_passing() => Err(fault),
+            Err(fault) if fault.is_transient_io() => Err(fault),
             // The checkpoint has the damaged page, too, so a new snapshot would not help.
             Err(damage) if is_snapshot && latest.check_page(name, Some(&latest)).is_err() => Err(damage),
             Err(damage) if is_snapshot => self.replace_snapshot(&damage),
@@ -293,7 +293,7 @@ impl StateScrub {
     }
 
     /// Verifies `CURRENT`, `MARK` and the list of runs, and rewrites the damaged ones from memory.
-    fn repair_marks(&self) -> Result<(), Fault> {
+    fn repair_metadata_files(&self) -> Result<(), Fault> {
         let inner = &self.state.inner;
         let writing = inner.writing.lock();
         if writing.is_closed {

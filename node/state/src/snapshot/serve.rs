@@ -38,7 +38,7 @@ impl State {
 
     /// The stored bytes of a part. None if it is not among these parts, or is damaged here, too.
     fn find_part(&self, parts: &Parts, (name, digest): &PartId) -> Option<Vec<u8>> {
-        match self.suspect_on_corruption(parts.read_for_peer(name, *digest)) {
+        match self.scrub_on_corruption(parts.read_for_peer(name, *digest)) {
             Ok(stored) => stored,
             Err(fault) => {
                 tracing::error!(%fault, "a part cannot be sent");

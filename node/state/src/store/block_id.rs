@@ -24,4 +24,4 @@ pub(crate) struct BlockId {
 }
 
 /// The blocks that were read for one query.
-pub(crate) type HeldBlocks = Arc<Mutex<HashMap<BlockId, Block>>>;
+pub(crate) type PinnedBlocks = Arc<Mutex<HashMap<BlockId, Block>>>;

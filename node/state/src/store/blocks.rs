@@ -5,7 +5,7 @@
 
 use crate::ReadMetrics;
 use crate::miss::OnMiss;
-use crate::store::block_id::{Block, BlockId, BlockKind, HeldBlocks};
+use crate::store::block_id::{Block, BlockId, BlockKind, PinnedBlocks};
 use host::fault::Fault;
 use lru::LruCache;
 use parking_lot::Mutex;
@@ -53,7 +53,7 @@ impl BlockCache {
 #[derive(Clone)]
 pub(crate) struct Blocks {
     pub(super) cache: Option<Arc<BlockCache>>,
-    pub(super) held: Option<HeldBlocks>,
+    pub(super) held: Option<PinnedBlocks>,
     pub(super) on_miss: OnMiss,
 }
 

@@ -132,13 +132,13 @@ impl KeyStore {
     /// there are no keys, and they must be added again.
     pub(crate) fn load(&self, manifest: &Manifest) -> Result<bool, Fault> {
         let checkpoint = manifest.file;
-        match self.runs_of(manifest) {
+        match self.open_runs(manifest) {
             Ok(runs) => {
                 *self.runs.write() = runs;
                 self.is_complete.store(true, Ordering::Release);
                 Ok(true)
             }
-            Err(fault) if fault.is_passing() => Err(fault),
+            Err(fault) if fault.is_transient_io() => Err(fault),
             Err(reason) => {
                 *self.runs.write() = Runs::default();
                 self.merges.lock().clear();
@@ -152,7 +152,7 @@ impl KeyStore {
     }
 
     /// Opens the runs in the list of a checkpoint, and verifies that they belong to it.
-    fn runs_of(&self, manifest: &Manifest) -> Result<Runs, Fault> {
+    fn open_runs(&self, manifest: &Manifest) -> Result<Runs, Fault> {
         let open = |number: u64| Run::open(&self.run_path(number), number).map(Arc::new);
         let runs: Result<Vec<_>, Fault> = self.read_list(manifest.file)?.into_iter().map(open).collect();
         let runs = Runs(Arc::new(runs?));

@@ -201,7 +201,7 @@ impl Parts {
         Ok(bytes)
     }
 
-    fn page_in(&self, page: &Page, blocks: &Blocks) -> Result<Block, Fault> {
+    fn read_page_cached(&self, page: &Page, blocks: &Blocks) -> Result<Block, Fault> {
         blocks.get(BlockKind::Page, page.file, page.offset, || self.read_page(page))
     }
 
@@ -219,7 +219,7 @@ impl Parts {
     ) -> Result<(), Fault> {
         let pages = self.pages.iter().skip(self.page_of(from));
         for page in pages.take_while(|page| &page.first_name[..] < until) {
-            let bytes = self.page_in(page, blocks)?;
+            let bytes = self.read_page_cached(page, blocks)?;
             for (name, row) in page::rows(&bytes).skip_while(|(name, _)| *name < from) {
                 if name >= until || visit(name, Row::from(row))?.is_break() {
                     return Ok(());
@@ -296,7 +296,7 @@ impl Parts {
 
     fn locate_in(&self, name: &[u8], blocks: &Blocks) -> Result<Option<PartLocation>, Fault> {
         let Some(page) = self.pages.get(self.page_of(name)) else { return Ok(None) };
-        let bytes = self.page_in(page, blocks)?;
+        let bytes = self.read_page_cached(page, blocks)?;
         let found = page::rows(&bytes).find(|(other, _)| *other == name);
         Ok(found.map(|(_, row)| Row::from(row).location))
     }

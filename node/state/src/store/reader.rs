@@ -105,7 +105,7 @@ impl CheckpointReader {
         let missing: Vec<A> = missing.map(|(request, _)| request.clone()).collect();
 
         if on_miss == OnMiss::Unwind && !missing.is_empty() {
-            self.or_unwind(self.poison.check());
+            self.unwrap_or_unwind(self.poison.check());
             let blocks = Blocks { on_miss: OnMiss::Wait, ..in_memory };
             let fetch = |request: A| {
                 let (read, blocks) = (read.clone(), blocks.clone());
@@ -116,8 +116,9 @@ impl CheckpointReader {
 
         let blocks = Blocks { on_miss, ..in_memory };
         let fetch = || read_in_parallel(&missing, move |request| read(request, &blocks));
-        let mut fetched = if missing.is_empty() { Vec::new() } else { host::may_hang(fetch) }.into_iter();
-        let mut next = || self.or_unwind(fetched.next().expect("each missing request was read"));
+        let mut fetched =
+            if missing.is_empty() { Vec::new() } else { host::run_blocking_in_place(fetch) }.into_iter();
+        let mut next = || self.unwrap_or_unwind(fetched.next().expect("each missing request was read"));
         found.into_iter().map(|found| found.unwrap_or_else(&mut next)).collect()
     }
 
@@ -134,7 +135,7 @@ impl CheckpointReader {
 
     /// On an error, poisons the state and unwinds the calling rule. This does not use `panic!`, because the
     /// fault is logged already, and a panic would be logged as a bug.
-    fn or_unwind<T>(&self, result: Result<T, Fault>) -> T {
+    fn unwrap_or_unwind<T>(&self, result: Result<T, Fault>) -> T {
         match self.poison.set_on_error(result) {
             Ok(value) => value,
             Err(fault) => resume_unwind(Box::new(format!("records cannot be read: {fault}"))),

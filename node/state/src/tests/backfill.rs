@@ -47,7 +47,7 @@ fn gap(first: u64, last: u64) -> Gap {
 }
 
 fn gaps_of(journal: &Journal) -> Vec<Gap> {
-    journal.files().open_gaps(&journal.files().backfills())
+    journal.files().unfilled_gaps(&journal.files().backfills())
 }
 
 /// Copies a range into an unfinished backfill file, in small pages.
@@ -140,7 +140,7 @@ fn a_journal_wants_no_more_than_it_keeps() {
     drop(journal_without(dirs[1].path(), &[gap(1, 190)]));
     let journal = open(dirs[1].path(), Some(KEEP_BYTES));
     let own_bytes = journal.bytes();
-    while let Some(wanted) = journal.files().wanted_gaps().first() {
+    while let Some(wanted) = journal.files().gaps_to_backfill().first() {
         copy(&whole, &journal, gap(wanted.gap.last - 4, wanted.gap.last)).finish().expect("finished");
     }
     let filled_bytes = journal.bytes() - own_bytes;
@@ -151,9 +151,12 @@ fn a_journal_wants_no_more_than_it_keeps() {
         journal.append(index, record(index)).expect("appended");
     }
     journal.sync(LAST + 150).expect("synced");
-    assert_eq!((journal.files().backfills().segments().count(), journal.files().wanted_gaps()), (0, vec![]));
+    assert_eq!(
+        (journal.files().backfills().segments().count(), journal.files().gaps_to_backfill()),
+        (0, vec![])
+    );
     drop(journal);
-    assert_eq!(open(dirs[1].path(), Some(KEEP_BYTES)).files().wanted_gaps(), []);
+    assert_eq!(open(dirs[1].path(), Some(KEEP_BYTES)).files().gaps_to_backfill(), []);
 }
 
 #[test]

@@ -117,9 +117,9 @@ fn a_good_history_has_no_violations() {
     assert_eq!(streams_equal(named("a", &entries), named("b", &entries), 0), Violations::new());
     assert_eq!(acknowledged_once(&ops, &entries), Violations::new());
     assert_eq!(only_client_requests(&ops, &entries), Violations::new());
-    assert_eq!(all_known(&ops), Violations::new());
+    assert_eq!(all_outcomes_known(&ops), Violations::new());
     assert_eq!(real_time(&ops, &[]), Violations::new());
-    assert_eq!(as_expected(&ops), Violations::new());
+    assert_eq!(outcomes_as_expected(&ops), Violations::new());
     assert_eq!(digests_equal(&[status(1, 9, "aa"), status(2, 9, "aa")]), Violations::new());
     assert_eq!(not_vacuous(&entries, 0, 4, &["Settled", "Refused"]), Violations::new());
 }
@@ -230,7 +230,7 @@ fn a_transaction_that_arrives_after_its_reversal_is_not_decided() {
 fn an_outcome_that_stays_unknown_is_found() {
     let (mut ops, _) = good_history();
     ops[1].attempts.pop();
-    assert_violation(all_known(&ops), "still unknown");
+    assert_violation(all_outcomes_known(&ops), "still unknown");
 }
 
 #[test]
@@ -285,10 +285,10 @@ fn an_answer_of_an_unexpected_kind_is_found() {
         (Expect::Reused, Ok(done(1, 7, 0))),
     ];
     for (expect, reply) in bad {
-        assert_violation(as_expected(&[op(1, expect, vec![(0, 1, reply)])]), "expected");
+        assert_violation(outcomes_as_expected(&[op(1, expect, vec![(0, 1, reply)])]), "expected");
     }
     let malformed = Err(Error::Malformed { field: "settle.amount".into(), problem: "is negative".into() });
-    assert_violation(as_expected(&[op(1, Expect::Done, vec![(0, 1, malformed)])]), "was rejected");
+    assert_violation(outcomes_as_expected(&[op(1, Expect::Done, vec![(0, 1, malformed)])]), "was rejected");
 }
 
 #[test]

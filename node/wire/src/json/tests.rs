@@ -92,7 +92,9 @@ fn fuzz_json() {
     fuzz::run(&format, |bytes| {
         let Ok(text) = std::str::from_utf8(bytes) else { return fuzz::Decoded::Refused("not UTF-8".into()) };
         match codec.read::<v1::Transaction>(text) {
-            Ok(transaction) => fuzz::Decoded::Equivalent(codec.write_short(&transaction).to_string().into()),
+            Ok(transaction) => {
+                fuzz::Decoded::Equivalent(codec.write_compact(&transaction).to_string().into())
+            }
             Err(malformed) => fuzz::Decoded::Refused(malformed.problem),
         }
     });
@@ -175,7 +177,7 @@ fn every_call_is_read_back_from_its_line() {
         let mut message = filled(&codec.descriptor);
         message.set_field(&call, sample(&call.kind()));
         let transaction: v1::Transaction = message.transcode_to().expect("our own message");
-        let line = codec.write_short(&transaction).to_string();
+        let line = codec.write_compact(&transaction).to_string();
         assert!(line.contains(&format!("\"{}\":{{", call.name())), "{line}");
         assert_eq!(codec.read::<v1::Transaction>(&line), Ok(transaction), "{line}");
         tried += 1;

@@ -3,7 +3,7 @@
 use crate::enums::{write_credit_kind, write_debit_reason};
 use crate::stamp_to_proto;
 use crate::text::{
-    format_application, format_area, format_fen, format_person, format_position, format_reference,
+    format_application, format_area, format_person, format_position, format_reference, format_signed_yuan,
     format_sum, format_yuan,
 };
 use ledger::query::accounts::AccountSums;
@@ -57,7 +57,7 @@ pub fn book_account_to_proto(account: &BookAccount) -> pb::BookAccount {
         former_ids: account.former_ids.iter().copied().map(format_person).collect(),
         total: format_sum(account.total),
         available: format_yuan(account.available),
-        spent: format_fen(account.spent),
+        spent: format_signed_yuan(account.spent),
         applications: applications.collect(),
         uncovered: account.uncovered,
         area: account.areas.map(|[_, pool]| format_area(pool)).unwrap_or_default(),

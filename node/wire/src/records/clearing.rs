@@ -44,7 +44,7 @@ pub fn line_to_proto(month: Month, line: &ClearingLine) -> pb::ClearingLine {
         at: Some(stamp_to_proto(*at)),
         province: format_province(*province),
         reason: write_dispute_reason(*reason),
-        file: format_file(*file),
+        file: format_file_number(*file),
     });
     pb::ClearingLine {
         month: format_month(month),
@@ -100,7 +100,7 @@ pub fn position_to_proto(position: &ProvincePosition) -> pb::ProvincePosition {
         province: format_province(position.province),
         owes: format_sum(position.owes),
         is_owed: format_sum(position.owed),
-        net: format_fen(position.net()),
+        net: format_signed_yuan(position.net()),
     }
 }
 

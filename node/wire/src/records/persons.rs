@@ -64,7 +64,7 @@ fn retained_to_proto(state: &State, record: &PersonRecord) -> Vec<pb::RetainedMo
         let relation = retention.relation.map(|relation| format_relation(state.relations.key(relation)));
         retained.extend((fen > 0).then(|| pb::RetainedMoney {
             relation: relation.unwrap_or_default(),
-            amount: crate::format_fen(fen),
+            amount: crate::format_signed_yuan(fen),
             returns_at: Some(stamp_to_proto(retention.until)),
         }));
     }
@@ -108,7 +108,7 @@ fn account_to_proto(state: &State, owner: &PersonRecord, account: &Account) -> p
 fn suspension_to_proto(suspension: Suspension) -> pb::Suspension {
     pb::Suspension {
         reason: write_suspension_reason(suspension.reason),
-        file: format_file(suspension.file),
+        file: format_file_number(suspension.file),
         since: Some(stamp_to_proto(suspension.since)),
         imposed_by: suspension.by.map(caller_to_proto),
     }

@@ -2,7 +2,7 @@
 
 use super::persons::relation_to_proto;
 use crate::convert::Write;
-use crate::text::{format_area, format_fen, format_month, format_person, format_yuan};
+use crate::text::{format_area, format_month, format_person, format_signed_yuan, format_yuan};
 use ledger::query::sources::{Obstacle, Source, Spendable};
 use ledger::state::{PersonNo, RelationNo};
 use ledger::{Area, Month, State};
@@ -73,7 +73,7 @@ pub fn share_to_proto(
         month: format_month(month),
         payer,
         payee,
-        amount: format_fen(fen),
+        amount: format_signed_yuan(fen),
         stage: stage.into(),
     }
 }

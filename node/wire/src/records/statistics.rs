@@ -45,7 +45,7 @@ fn figure_to_proto(figure: &Figure) -> pb::Figure {
     pb::Figure {
         // Saturate on overflow. Real counts are far smaller.
         count: i64::try_from(figure.count).unwrap_or(if figure.count < 0 { i64::MIN } else { i64::MAX }),
-        amount: format_fen(figure.fen),
+        amount: format_signed_yuan(figure.fen),
         count_in_wan: figure.count_in_wan().to_string(),
         count_in_yi: figure.count_in_yi().to_string(),
         amount_in_wan: figure.amount_in_wan().to_string(),
@@ -70,10 +70,10 @@ pub fn reconcile_row_to_proto(row: &ReconcileRow) -> pb::ReconcileRow {
         is_refund: row.group.refund,
         parts: Some(parts_to_proto(&row.parts)),
         skipped: skipped_to_proto(&row.skipped),
-        file: row.file.map(format_file),
+        file: row.file.map(format_file_number),
         area: row.area.to_string(),
         beneficiary: row.insured.map(crate::text::format_person).unwrap_or_default(),
-        standing_aid: crate::text::format_fen(row.standing_aid.get().into()),
+        standing_aid: crate::text::format_signed_yuan(row.standing_aid.get().into()),
         ..Default::default()
     }
     .with_invoice(row.invoice.as_ref())
@@ -92,10 +92,10 @@ pub fn total_to_proto(group: &Group, total: &Total) -> pb::ReconcileTotal {
 
 fn parts_to_proto(parts: &Parts) -> pb::ReconcileParts {
     pb::ReconcileParts {
-        amount: format_fen(parts.amount),
-        own: format_fen(parts.own),
-        aid: format_fen(parts.aid),
-        cash: format_fen(parts.cash),
+        amount: format_signed_yuan(parts.amount),
+        own: format_signed_yuan(parts.own),
+        aid: format_signed_yuan(parts.aid),
+        cash: format_signed_yuan(parts.cash),
     }
 }
 

@@ -137,6 +137,6 @@ proptest! {
         let sign = if plus < minus { "-" } else { "" };
         let expected = format!("{sign}{}.{:02}", fen / 100, fen % 100);
         prop_assert_eq!(format_difference(Sum::ZERO.plus(charged), Sum::ZERO.plus(refunded)), expected.clone());
-        prop_assert_eq!(format_fen(i128::from(plus) - i128::from(minus)), expected);
+        prop_assert_eq!(format_signed_yuan(i128::from(plus) - i128::from(minus)), expected);
     }
 }

@@ -232,7 +232,7 @@ fn malformed_calls_are_named() {
         (
             with(PbCall::SetPriority(pb::SetPriority {
                 beneficiary: somebody(),
-                order: vec!["1-0".into(); MAX_ORDER + 1],
+                order: vec!["1-0".into(); MAX_PRIORITY_ORDER_LEN + 1],
             })),
             "set_priority.order",
             "names more than 256 relations",
@@ -423,7 +423,7 @@ fn malformed_calls_of_the_whole_rule_book_are_named() {
     }
     // A case number may have 18 digits, unless its last digit is the check digit of an identity
     // number.
-    assert!(text::parse_file("110105194912310021").is_ok());
+    assert!(text::parse_file_number("110105194912310021").is_ok());
 }
 
 #[test]

@@ -137,7 +137,7 @@ random_values! {
             _ => text_of(rng, 1..=24, &format!("{LETTERS}-")),
         };
         // Identity numbers are refused.
-        if let Ok(file) = text::parse_file(&text) {
+        if let Ok(file) = text::parse_file_number(&text) {
             return file;
         }
     };

@@ -44,6 +44,6 @@ pub fn format_difference(sum: Sum, less: Sum) -> String {
 }
 
 /// Writes a signed number of fen as yuan.
-pub fn format_fen(fen: i128) -> String {
+pub fn format_signed_yuan(fen: i128) -> String {
     amount::format_signed(fen)
 }

@@ -98,7 +98,7 @@ pub struct Certificates {
 impl Certificates {
     /// Makes the authority, and the operator's certificate where the cluster looks for it.
     pub fn create(root: &Path) -> Certificates {
-        Authority::create(&root.join("authority"), "gongji", issue::from_now(VALIDITY))
+        Authority::create(&root.join("authority"), "gongji", issue::validity_from_now(VALIDITY))
             .expect("an authority");
         let certificates = Certificates { root: root.to_owned() };
         certificates.issue(&root.join("certs"), "client", "operator", &[]);
@@ -130,7 +130,7 @@ impl Certificates {
         issue::request(folder, file, &name).expect("a key");
         let key = issue::read_request_key(&folder.join(file).with_extension("csr")).expect("a request");
         let authority = Authority::open(&self.root.join("authority")).expect("the authority");
-        let certificate = authority.issue(&[name], hosts, &key, issue::from_now(VALIDITY));
+        let certificate = authority.issue(&[name], hosts, &key, issue::validity_from_now(VALIDITY));
         fs::write(folder.join(file).with_extension("crt"), certificate.expect("issued")).expect("written");
         fs::copy(self.root.join("authority/ca.crt"), folder.join("ca.crt")).expect("copied");
     }

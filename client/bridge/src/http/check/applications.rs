@@ -16,7 +16,7 @@ impl Examination<'_> {
     }
 
     pub(super) async fn try_applications(&mut self, account: &TestAccount, spent: i64) -> Result<()> {
-        self.bring_to(0, spent).await?;
+        self.set_figures(0, spent).await?;
         self.try_area(account.area).await?;
         self.try_floor(account).await?;
         self.try_closed_account(account).await
@@ -33,7 +33,7 @@ impl Examination<'_> {
         let fault =
             message!("/freeze accepts an application that names another area than that of the account");
         let declined = Decision::Refused(DeclineReason::Other);
-        self.must_change_nothing(&self.application(AMOUNT, Some(other)), declined, fault).await?;
+        self.expect_no_change(&self.application(AMOUNT, Some(other)), declined, fault).await?;
         self.findings.push(tr!("areas: an application for another area is declined"));
         Ok(())
     }
@@ -46,8 +46,8 @@ impl Examination<'_> {
                 let fault = message!(
                     "/freeze lets an application go below the floor: does the book read `is_application`?"
                 );
-                self.must_be_done(&self.application(free - floor, account.area)).await?;
-                self.must_change_nothing(&self.application(1, account.area), BELOW_FLOOR, fault).await?;
+                self.expect_success(&self.application(free - floor, account.area)).await?;
+                self.expect_no_change(&self.application(1, account.area), BELOW_FLOOR, fault).await?;
                 true
             }
             _ => match self.send(&self.application(free, account.area)).await? {
@@ -91,11 +91,11 @@ impl Examination<'_> {
             }
         }
         let spent = closed.figures.spent;
-        closed.bring_to(0, spent - AMOUNT).await?;
+        closed.set_figures(0, spent - AMOUNT).await?;
         let blocked = Decision::Refused(DeclineReason::AccountBlocked);
         let fault = message!("/freeze accepts an application: does the book read `is_application`?");
-        closed.must_change_nothing(&closed.application(AMOUNT, account.area), blocked, fault).await?;
-        closed.bring_to(0, spent).await?;
+        closed.expect_no_change(&closed.application(AMOUNT, account.area), blocked, fault).await?;
+        closed.set_figures(0, spent).await?;
         self.faults
             .extend(closed.faults.into_iter().map(|fault| message!("in the closed account: {}", fault)));
         self.findings

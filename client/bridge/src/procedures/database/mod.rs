@@ -103,11 +103,11 @@ pub fn no_tables() -> BridgeError {
 
 /// The error of a server that cannot run the bridge's SQL.
 fn unsuitable_server(lack: Message) -> BridgeError {
-    BridgeError::new(Exit::Usage, lack).next(other_servers())
+    BridgeError::new(Exit::Usage, lack).next(supported_servers_advice())
 }
 
 /// The advice for a server that may lack something.
-fn other_servers() -> Message {
+fn supported_servers_advice() -> Message {
     message!(
         "stored procedures need PostgreSQL 9.6, MySQL 8.0 or MariaDB 10.6, or a later version; with any other database, offer the book by HTTP: docs/bridge.md"
     )

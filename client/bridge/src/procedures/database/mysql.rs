@@ -1,8 +1,8 @@
 //! The driver for MariaDB and MySQL.
 
-use super::mysql_tunnel::Entrance;
+use super::mysql_tunnel::TunnelListener;
 use super::{
-    Failure, Outcome, Parameter, Row, connection_error, database_error, no_tables, other_servers,
+    Failure, Outcome, Parameter, Row, connection_error, database_error, no_tables, supported_servers_advice,
     unsuitable_server,
 };
 use crate::error::Result;
@@ -45,7 +45,7 @@ fn failure(error: Error) -> Failure {
     Failure::Answered(if answer.code == NO_SUCH_TABLE && answer.message.starts_with("Table") {
         no_tables()
     } else if UNKNOWN_SQL.contains(&answer.code) {
-        error.next(other_servers())
+        error.next(supported_servers_advice())
     } else {
         error
     })
@@ -58,7 +58,7 @@ impl Address {
         let Some(tls) = self.tls.clone() else {
             return Ok((Conn::new(options).await.map_err(failure)?, None));
         };
-        let entrance = Entrance::new()?;
+        let entrance = TunnelListener::new()?;
         let options = options.socket(Some(&entrance.name));
         let connection = async { Ok(Conn::new(options).await.map_err(failure)?) };
         let tunnel = entrance.connect(self.options.ip_or_hostname(), self.options.tcp_port(), tls);

@@ -64,17 +64,17 @@ fn offers_tls(greeting: &[u8]) -> bool {
 }
 
 /// The local end of a tunnel: a Unix socket that waits for the driver to connect.
-pub(super) struct Entrance {
+pub(super) struct TunnelListener {
     listener: UnixListener,
     /// The socket's name in Linux's abstract namespace, which needs no file.
     pub name: String,
 }
 
-impl Entrance {
-    pub fn new() -> Result<Entrance> {
+impl TunnelListener {
+    pub fn new() -> Result<TunnelListener> {
         let name = format!("\0gongji-bridge-{:016x}", RandomState::new().hash_one(()));
         let listener = UnixListener::bind(&name).map_err(|error| connection_error(&error))?;
-        Ok(Entrance { listener, name })
+        Ok(TunnelListener { listener, name })
     }
 
     /// Accepts the driver. Other processes can reach the socket, too, and are turned away.

@@ -5,7 +5,7 @@
 
 use super::postgresql_cancel::PostgresqlCanceller;
 use super::{
-    Failure, Outcome, Parameter, Row, connection_error, database_error, no_tables, other_servers,
+    Failure, Outcome, Parameter, Row, connection_error, database_error, no_tables, supported_servers_advice,
     unsuitable_server,
 };
 use crate::error::{BridgeError, Result, with_causes};
@@ -49,7 +49,7 @@ fn failure(error: tokio_postgres::Error) -> Failure {
         // The error was raised inside a procedure.
         _ if answer.where_().is_some() => error,
         SqlState::UNDEFINED_TABLE => no_tables(),
-        SqlState::SYNTAX_ERROR | SqlState::FEATURE_NOT_SUPPORTED => error.next(other_servers()),
+        SqlState::SYNTAX_ERROR | SqlState::FEATURE_NOT_SUPPORTED => error.next(supported_servers_advice()),
         _ => error,
     })
 }
@@ -61,7 +61,7 @@ fn connect_error(error: tokio_postgres::Error) -> BridgeError {
     if words.ends_with("server does not support TLS") {
         database_error(program::tls::no_tls())
     } else if words.contains("authentication error: unsupported") {
-        database_error(words).next(other_servers())
+        database_error(words).next(supported_servers_advice())
     } else {
         failure(error).into()
     }

@@ -188,7 +188,7 @@ async fn add_ledger(
     let mut accounts = client.accounts(scope.keeper()).await?;
     let listed_index = accounts.index();
     let index = as_of.unwrap_or(listed_index);
-    later::check_listed(index, listed_index)?;
+    later::check_index_reached(index, listed_index)?;
     let mut progress = RowProgress::new(tr!("reading the ledger"), None);
     let mut count = 0;
     while let Some(rows) = accounts.next().await? {

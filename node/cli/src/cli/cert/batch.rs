@@ -4,11 +4,11 @@
 //! fingerprint, that of the list, covers all keys and names.
 
 use super::{open_authority, rights_of};
-use crate::cli_error::{CliError, Exit, from_issue};
+use crate::cli_error::{CliError, Exit, from_issue_error};
 use crate::show;
 use client::proof::tree::sha256;
 use client::trust::Name;
-use node::trust::issue::{self, DAY, from_now};
+use node::trust::issue::{self, DAY, validity_from_now};
 use program::files::io_error;
 use std::path::{Path, PathBuf};
 
@@ -18,19 +18,19 @@ pub(super) fn sign(folder: &Path, ca: &Path, days: u32) -> Result<(), CliError> 
     let mut requests = Vec::new();
     for line in list.lines().filter(|line| !line.trim().is_empty()) {
         let (path, name) = check_line(folder, line)?;
-        requests.push((issue::read_request_key(&path).map_err(from_issue)?, path, name));
+        requests.push((issue::read_request_key(&path).map_err(from_issue_error)?, path, name));
     }
 
     let mut issued = Vec::new();
     for (key, path, name) in requests {
-        let days = if stands_in(&name) { 1 } else { days };
-        let certificate = authority.issue(std::slice::from_ref(&name), &[], &key, from_now(days * DAY)).map_err(|error| {
-            from_issue(error).because(tr!("the request is {file}; for a new key, delete the old one on its host, and run request.yml again", path.display()))
+        let days = if is_short_lived(&name) { 1 } else { days };
+        let certificate = authority.issue(std::slice::from_ref(&name), &[], &key, validity_from_now(days * DAY)).map_err(|error| {
+            from_issue_error(error).because(tr!("the request is {file}; for a new key, delete the old one on its host, and run request.yml again", path.display()))
         })?;
         issued.push((certificate, path, name));
     }
     // This tells the playbooks that a cluster may already exist.
-    let nodes = authority.certified_nodes().map_err(from_issue)?;
+    let nodes = authority.certified_nodes().map_err(from_issue_error)?;
     program::files::write(
         &folder.join("nodes.txt"),
         &nodes.iter().map(u64::to_string).collect::<Vec<_>>().join("\n"),
@@ -39,7 +39,7 @@ pub(super) fn sign(folder: &Path, ca: &Path, days: u32) -> Result<(), CliError> 
         let path = path.with_extension("crt");
         program::files::write(&path, &certificate)?;
         show::line(format!("{}  {name}: {}", path.display(), rights_of(&name)));
-        if stands_in(&name) {
+        if is_short_lived(&name) {
             show::line(tr!("  it only stands in for a first payment, so it lasts one day"));
         }
     }
@@ -61,7 +61,7 @@ pub(super) fn sign(folder: &Path, ca: &Path, days: u32) -> Result<(), CliError> 
 
 /// True for the app and institutions, which get one day only: they are not deployed, and can move others'
 /// money.
-fn stands_in(name: &Name) -> bool {
+fn is_short_lived(name: &Name) -> bool {
     matches!(name, Name::Platform | Name::Institution(_))
 }
 
@@ -146,6 +146,9 @@ mod tests {
 
         let keys = client::Keyring::open(&batch).expect("certificates").keys();
         let ends = keys.pairs().map(|pair| keys.authorities().own(pair).expect("valid").until);
-        assert_eq!(ends.map(|end| end < from_now(2 * DAY).end).collect::<Vec<_>>(), [true, true, false]);
+        assert_eq!(
+            ends.map(|end| end < validity_from_now(2 * DAY).end).collect::<Vec<_>>(),
+            [true, true, false]
+        );
     }
 }

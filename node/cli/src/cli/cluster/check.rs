@@ -27,16 +27,18 @@ pub struct CheckArgs {
 }
 
 /// A member and its intended role.
-struct Intended {
+struct IntendedMember {
     member: Member,
     is_voter: Option<bool>,
 }
 
 pub(super) async fn run(args: CheckArgs) -> Result<(), CliError> {
     let by_role = [(args.voters, Some(true)), (args.learners, Some(false)), (args.members, None)];
-    let intended: Vec<Intended> = by_role
+    let intended: Vec<IntendedMember> = by_role
         .into_iter()
-        .flat_map(|(members, is_voter)| members.into_iter().map(move |member| Intended { member, is_voter }))
+        .flat_map(|(members, is_voter)| {
+            members.into_iter().map(move |member| IntendedMember { member, is_voter })
+        })
         .collect();
     let first = connect(&args.nodes, Purpose::Operate).await?;
     let cluster = first.server_info("check").await?.cluster;
@@ -46,8 +48,8 @@ pub(super) async fn run(args: CheckArgs) -> Result<(), CliError> {
     }
     let known = join_all(args.nodes.addresses.iter().map(|address| describe(&first, address))).await;
     let mut nodes: Vec<_> = known.into_iter().flatten().collect();
-    for Intended { member, .. } in &intended {
-        let (node, info) = describe(&first, &first.address_like_own(&member.api_address)).await?;
+    for IntendedMember { member, .. } in &intended {
+        let (node, info) = describe(&first, &first.with_same_scheme(&member.api_address)).await?;
         if info.node != member.node {
             let message = tr!(
                 "node {found} answers at {address}, and not {node}",
@@ -76,7 +78,7 @@ pub(super) async fn run(args: CheckArgs) -> Result<(), CliError> {
     let is_member = |node| status.nodes.iter().any(|member| member.node == node);
     let is_removed =
         |node| !is_member(node) && nodes.iter().any(|(_, info)| info.node == node && info.applied_index > 0);
-    if let Some(Intended { member, .. }) = intended.iter().find(|one| is_removed(one.member.node)) {
+    if let Some(IntendedMember { member, .. }) = intended.iter().find(|one| is_removed(one.member.node)) {
         return Err(CliError::new(Exit::WrongCluster, tr!("node {lost} is not a member", member.node))
             .next(tr!("start it with an empty data directory as node {}", member.node + 1)));
     }
@@ -117,12 +119,12 @@ async fn current_status(nodes: &[(Connection, ServerInfoResponse)]) -> Result<St
 }
 
 /// The arguments of `gongji cluster` that make the members as intended.
-fn missing_commands(status: &StatusResponse, intended: &[Intended]) -> Vec<String> {
+fn missing_commands(status: &StatusResponse, intended: &[IntendedMember]) -> Vec<String> {
     let is_listed = |node: &NodeStatus| intended.iter().any(|one| one.member.node == node.node);
     let mut dead: Vec<&NodeStatus> =
         status.nodes.iter().filter(|node| node.role() == Role::Unreachable && !is_listed(node)).collect();
     let mut commands = Vec::new();
-    for Intended { member, is_voter } in intended {
+    for IntendedMember { member, is_voter } in intended {
         let id = member.node;
         let argument = format!("{id}={},{}", member.peer_address, member.api_address);
         let present = status.nodes.iter().find(|node| node.node == id);
@@ -195,7 +197,7 @@ mod tests {
             ("41000002=e:1,e:2", None, "replace 41000001 41000002=e:1,e:2"),
             ("44000002=d:1,d:2", Some(true), "replace 44000001 44000002=d:1,d:2"),
         ] {
-            let intended = [Intended { member: member(text).expect("a member"), is_voter }];
+            let intended = [IntendedMember { member: member(text).expect("a member"), is_voter }];
             assert_eq!(missing_commands(&status, &intended).join("; "), expected);
         }
     }

@@ -78,18 +78,18 @@ async fn add(operator: &Operator, member: &Member, is_voter: bool) -> Result<(),
     let client = &operator.client;
     let request = v1::AddLearnerRequest { member: Some(member.clone()), wait: false };
     let add = async || client.operate(async |mut leader| leader.add_learner(request.clone()).await).await;
-    let added = patiently(add).await.map_err(operator.node.call_error("add-learner"))?;
+    let added = retry_transient(add).await.map_err(operator.node.call_error("add-learner"))?;
     if is_voter {
         operator.wait_for_catch_up(member, added.index).await?;
         let request = v1::PromoteRequest { node: member.node };
         let promote = async || client.operate(async |mut leader| leader.promote(request).await).await;
-        patiently(promote).await.map_err(operator.node.call_error("promote"))?;
+        retry_transient(promote).await.map_err(operator.node.call_error("promote"))?;
     }
     Ok(())
 }
 
 /// Repeats a change while the cluster elects a leader, or the node that is asked restarts.
-async fn patiently<T>(change: impl AsyncFn() -> Result<T, Status>) -> Result<T, Status> {
+async fn retry_transient<T>(change: impl AsyncFn() -> Result<T, Status>) -> Result<T, Status> {
     let passes = |status: &Status| match proto::status::reason_of(status) {
         Some(reason) => matches!(
             reason,

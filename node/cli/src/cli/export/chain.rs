@@ -1,6 +1,6 @@
 //! Orders the exports of a ledger, and checks that they have no gap, also across restores.
 
-use super::line::{CheckLine, check_by_caller};
+use super::line::{CheckLine, verify_export_by_caller};
 use crate::cli_error::{CliError, Exit};
 use node::offline::backup::Restore;
 use std::path::{Path, PathBuf};
@@ -37,7 +37,7 @@ impl ChainedExport<'_> {
 
 /// Checks that no line of the files is missing or changed. Returns them in the order of the ledger.
 pub fn check(files: &[PathBuf]) -> Result<Vec<ChainedExport<'_>>, CliError> {
-    let exports = files.iter().map(|file| ChainedExport::new(file, check_by_caller(file)?));
+    let exports = files.iter().map(|file| ChainedExport::new(file, verify_export_by_caller(file)?));
     let mut exports = exports.collect::<Result<Vec<_>, _>>()?;
     // Sort by restore, not by file name: exports of rolled-back entries would otherwise follow the first
     // export of the restored cluster.

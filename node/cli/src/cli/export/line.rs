@@ -180,7 +180,7 @@ pub fn malformed(field: &str) -> Malformed {
 
 /// Verifies an export, and returns its check line. Refuses an export by party, which lacks the complete
 /// transactions.
-pub fn check_by_caller(path: &Path) -> Result<CheckLine, CliError> {
+pub fn verify_export_by_caller(path: &Path) -> Result<CheckLine, CliError> {
     let check = read(path, |_| Ok::<_, Malformed>(()))?;
     if check.by == Selection::Party {
         return Err(CliError::usage(tr!("{} is an export by party", path.display()))

@@ -1,6 +1,6 @@
 //! `gongji ledger verify`: checks the signatures of the senders in an export, without any network.
 
-use super::line::{ExportLine, check_by_caller, malformed, read};
+use super::line::{ExportLine, malformed, read, verify_export_by_caller};
 use crate::cli_error::{CliError, Exit};
 use crate::json;
 use client::Caller;
@@ -112,7 +112,7 @@ impl Verifier {
 
 pub fn run(file: &Path, certs: &Path) -> Result<Exit, CliError> {
     let mut verifier = Verifier::open(certs)?;
-    check_by_caller(file)?;
+    verify_export_by_caller(file)?;
     read(file, |line| verifier.check(line))?;
     let Report { transactions, by_signer, problems, unsigned } = verifier.report;
     for (signer, count) in &by_signer {

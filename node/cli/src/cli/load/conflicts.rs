@@ -6,7 +6,7 @@ use crate::progress::Terminal;
 use crate::show::{self, Output};
 use client::Caller;
 use client::trust::Purpose;
-use load::update::conflicts::{Arbiter, Decision, Review};
+use load::update::conflicts::{ConflictResolver, Decision, Review};
 use load::{ClusterClock, Table, TableOptions, kinds};
 use serde_json::json;
 use std::path::PathBuf;
@@ -33,7 +33,7 @@ pub async fn run(args: &ConflictsArgs) -> Result<Exit, CliError> {
     let node = connect(&args.nodes, Purpose::Caller(Caller::National)).await?;
     let info = node.ledger_info("load", &args.nodes, DEADLINE).await?;
     let client = args.nodes.client()?.acting_as(Caller::National).within(DEADLINE);
-    let arbiter = Arbiter { client, clock: ClusterClock::of(&info), is_dry_run: args.dry_run };
+    let arbiter = ConflictResolver { client, clock: ClusterClock::of(&info), is_dry_run: args.dry_run };
 
     let mut exit = Exit::Done;
     let show = |Review { line, person, claim, ledger, decision }| {

@@ -59,7 +59,7 @@ pub async fn run(args: &DailyArgs) -> Result<Exit, CliError> {
     let folder = Folder::open(&args.folder)?;
     folder.prune(Duration::from_hours(24 * u64::from(args.keep)))?;
     // Move the files to `pending` even during an outage, or the next exports might overwrite them.
-    let mut problems = folder.take_exports(args.max_wait)?;
+    let mut problems = folder.enqueue_exports(args.max_wait)?;
     let scope = args.scope.scope(&args.nodes)?;
     let reporter = Reporter::connect(&args.nodes, &scope).await?;
     let loader = Loader::new(&args.nodes, &scope, args.key.path(), args.known_only)?;
@@ -72,7 +72,7 @@ pub async fn run(args: &DailyArgs) -> Result<Exit, CliError> {
     problems.extend(folder.failures()?);
     problems.iter().for_each(|Problem { text, .. }| eprintln!("{text}"));
     let mut failed: BTreeSet<ExportTable> = problems.iter().map(|problem| problem.table).collect();
-    if result.as_ref().is_err_and(|error| !passes_by_itself(error)) {
+    if result.as_ref().is_err_and(|error| !is_transient_error(error)) {
         failed.extend(folder.pending()?.iter().map(|export| export.table));
     }
     for table in failed {
@@ -91,7 +91,7 @@ pub async fn run(args: &DailyArgs) -> Result<Exit, CliError> {
 }
 
 /// True for an outage or an interruption.
-fn passes_by_itself(error: &CliError) -> bool {
+fn is_transient_error(error: &CliError) -> bool {
     [Exit::Unreachable, Exit::Unknown, Exit::Interrupted].map(Exit::code).contains(&error.exit)
 }
 
@@ -101,8 +101,8 @@ async fn load_pending(folder: &Folder, loader: &Loader, reporter: &Reporter) -> 
     let restore = reporter.restore().await?.value;
     if let Some(restore) = &restore {
         let losses = reporter.open_losses(restore);
-        folder.take_lost(losses)?;
-        if folder.lacks_lost(losses)? && reporter.awaits_bills(restore).await? {
+        folder.requeue_lost(losses)?;
+        if folder.has_lost_exports(losses)? && reporter.awaits_bills(restore).await? {
             show::line(tr!(
                 "a restore has lost exports. They and the later ones wait for the lost bills, for a day at most"
             ));
@@ -113,7 +113,7 @@ async fn load_pending(folder: &Folder, loader: &Loader, reporter: &Reporter) -> 
         folder.pending()?.into_iter().partition(|export| export.table == ExportTable::Book);
     let exit = load_each(&tables, folder, loader, reporter).await?;
     let has_repeated = match &restore {
-        Some(restore) => !folder.lacks_lost(reporter.open_losses(restore))?,
+        Some(restore) => !folder.has_lost_exports(reporter.open_losses(restore))?,
         None => !tables.is_empty(),
     };
     if has_repeated {
@@ -134,7 +134,7 @@ async fn load_each(
         let verdict = loader.load(export, folder.share_lock()?).await?;
         // If the ledger is unreachable, a restore may lose this export.
         let after = reporter.restore().await.map_or(u64::MAX, |read| read.index);
-        export.note_indexes(before, after, verdict == Verdict::Failed)?;
+        export.record_indexes(before, after, verdict == Verdict::Failed)?;
         let name = export.name.display();
         match verdict {
             Verdict::Failed => {}
@@ -156,7 +156,7 @@ async fn load_each(
                 }
             }
         }
-        for list in folder.put_away(export, verdict == Verdict::Failed)? {
+        for list in folder.file_finished_export(export, verdict == Verdict::Failed)? {
             show::line(tr!("to review: {}", list.display()));
         }
     }

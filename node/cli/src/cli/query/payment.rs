@@ -32,7 +32,7 @@ fn is_own_part_unknown(payment: &Value) -> bool {
 
 /// The record of a payment, for people.
 pub(super) fn record(payment: &Value) -> String {
-    let mut shown = without_hidden_sums(payment.clone());
+    let mut shown = without_redacted_fields(payment.clone());
     if is_own_part_unknown(payment) {
         shown["own"] = Value::Null;
         shown["own_first"] = Value::Null;
@@ -48,12 +48,12 @@ pub(super) fn row(payment: &Value) -> Value {
     flat["own"] = if is_own_part_unknown(payment) { Value::Null } else { payment["own"]["amount"].clone() };
     flat["obstacles"] = reasons_for_cash(payment).into();
     flat[tr!("remarks")] = remarks(payment).into();
-    without_hidden_sums(flat)
+    without_redacted_fields(flat)
 }
 
 /// In a donor's partial view of a payment, removes the redacted fields, which would show as zeros. In a full
 /// record, removes the `partial` flag.
-pub(super) fn without_hidden_sums(mut record: Value) -> Value {
+pub(super) fn without_redacted_fields(mut record: Value) -> Value {
     let hidden: &[&str] = if record["partial"] == true {
         &["own", "cash", "cash_refunded", "own_first", "reinstated"]
     } else {
@@ -63,7 +63,7 @@ pub(super) fn without_hidden_sums(mut record: Value) -> Value {
         fields.retain(|name, _| !hidden.contains(&name.as_str()));
     }
     if let Some(Value::Array(refunds)) = record.get_mut("refunds") {
-        *refunds = refunds.drain(..).map(without_hidden_sums).collect();
+        *refunds = refunds.drain(..).map(without_redacted_fields).collect();
     }
     record
 }

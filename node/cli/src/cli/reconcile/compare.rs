@@ -5,7 +5,7 @@ mod held_rows;
 use crate::cli::till_rows;
 use crate::cli_error::CliError;
 use crate::progress::Terminal;
-use held_rows::HeldRows;
+use held_rows::PendingDifferences;
 use ledger::Institution;
 use load::{Rows, Table, TableOptions, kinds};
 use spreadsheet::text::parse_day;
@@ -185,7 +185,7 @@ const ORIGINAL_COLUMN: &str = "init_setl_id";
 
 /// Normalizes an id: a sandbox's becomes its log position, and one like an identity number is hashed as in
 /// the ledger. None if unchanged.
-fn common_form(id: &str) -> Option<String> {
+fn normalized_id(id: &str) -> Option<String> {
     let hash = || proto::reference::resembles_identity_number(id).then(|| gateway::bill_in_ledger(id));
     gateway::sandbox_position(id).or_else(hash)
 }
@@ -221,12 +221,12 @@ impl TheirRow {
         let original = (parts[0] < 0).then(|| reader.text(ORIGINAL_COLUMN));
         let id = original.filter(|original| !original.is_empty() && id_column != "msgid").unwrap_or(id);
         let whole = Parts::from_hospital(parts);
-        let aid = till_rows::aid_of_ledger(reader)?;
+        let aid = till_rows::ledger_aid_fen(reader)?;
         // Subtract the platform's own family aid, which the ledger never saw.
         let parts = Parts { amount: whole.amount - (whole.aid - aid), aid, ..whole };
         let parts = parts.to_array().map(|fen| fen as i64); // checked above
         Ok(TheirRow {
-            id: common_form(&id).map_or_else(|| id.into(), Into::into),
+            id: normalized_id(&id).map_or_else(|| id.into(), Into::into),
             institution: Institution::new(&reader.text("fixmedins_code")),
             parts,
             line: reader.line().try_into().unwrap_or(u32::MAX),
@@ -291,7 +291,13 @@ impl TheirRows {
         for row in &self.0 {
             compared.theirs.add(1, row.parts());
         }
-        Comparison { rows: self.0, max_listed, aid_only: false, compared, held: HeldRows::default() }
+        Comparison {
+            rows: self.0,
+            max_listed,
+            aid_only: false,
+            compared,
+            held: PendingDifferences::default(),
+        }
     }
 }
 
@@ -301,7 +307,7 @@ pub struct Comparison {
     max_listed: usize,
     aid_only: bool,
     compared: ComparisonResult,
-    held: HeldRows,
+    held: PendingDifferences,
 }
 
 /// The result of a comparison.
@@ -333,7 +339,7 @@ impl Comparison {
         let is_foreign = |index: usize| {
             self.rows[index].institution.zip(row.institution).is_some_and(|(theirs, ours)| theirs != ours)
         };
-        let position = common_form(id);
+        let position = normalized_id(id);
         let key = (position.as_deref().unwrap_or(id), parts.amount < 0);
         let first = self.rows.partition_point(|row| row.key() < key);
         let with_key = (first..self.rows.len()).take_while(|index| self.rows[*index].key() == key);

@@ -62,7 +62,7 @@ pub(super) fn reported_too_early(province: &str) -> CliError {
 
 /// Refuses the file if the bills that survived in the ledger reveal a systematic error, which could not be
 /// detected in the lost bills.
-pub(super) fn check_kept_bills(comparison: &Report, no_family_aid: bool) -> Result<(), CliError> {
+pub(super) fn check_surviving_bills(comparison: &Report, no_family_aid: bool) -> Result<(), CliError> {
     let would_enter = comparison.differences.iter().any(|bill| bill.doubt.is_none());
     for bill in &comparison.differences {
         let setl_id = &bill.setl_id;

@@ -27,7 +27,7 @@ impl TillFile {
     pub fn read(path: &Path, key: &PersonKey, no_family_aid: bool) -> Result<TillFile, CliError> {
         let table =
             Table::open(path, &kinds::TILL_ROWS, TableOptions::for_lookups(Some(key.clone())), &Terminal)?;
-        table.check_not_cut()?;
+        table.check_not_truncated()?;
         let refuse = |cause| Err(table.read_error(cause));
         if !no_family_aid && !table.header().has(FAMILY_AID) {
             return refuse(tr!(
@@ -48,7 +48,7 @@ impl TillFile {
                 ));
             }
             has_settlements |= !row.text("setl_id").is_empty();
-            let aid = till_rows::aid_of_ledger(row)?;
+            let aid = till_rows::ledger_aid_fen(row)?;
             if aid != 0 {
                 has_decimals |= row.text("acct_mulaid_pay").contains('.');
                 let read = read_row(row, aid)?;

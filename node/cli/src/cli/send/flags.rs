@@ -117,7 +117,7 @@ impl Call {
     }
 
     /// The time fields whose value is "now".
-    pub fn fields_for_now(&self) -> Vec<&'static Field> {
+    pub fn fields_set_to_now(&self) -> Vec<&'static Field> {
         self.transaction_type
             .fields
             .iter()

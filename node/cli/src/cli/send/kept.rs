@@ -5,7 +5,7 @@ use desk::versions::Setting;
 use serde_json::Value;
 
 /// The fields that identify a setting and its date, or that a record's command must give.
-const NAMING: [&str; 11] = [
+const IDENTIFYING_FIELDS: [&str; 11] = [
     "province",
     "area",
     "premium",
@@ -28,7 +28,7 @@ pub fn kept_fields(transaction_type: &TransactionType) -> impl Iterator<Item = &
         || Setting::of(&transaction_type.name, &Value::Null).is_some();
     transaction_type.fields.iter().filter(move |field| {
         replaces
-            && !NAMING.contains(&field.flag.as_str())
+            && !IDENTIFYING_FIELDS.contains(&field.flag.as_str())
             && field.oneof.is_none()
             && !matches!(field.form, Form::Presence)
     })

@@ -10,15 +10,16 @@ use desk::versions::{Setting, start, time_in};
 use serde_json::{Value, json};
 
 /// Transaction types that only set a boolean, with its flag, which must be given.
-const DECISIONS: [(&str, &str); 2] = [("set_retired", "retired"), ("set_coverage", "covered")];
+const REQUIRED_BOOL_FLAGS: [(&str, &str); 2] = [("set_retired", "retired"), ("set_coverage", "covered")];
 
 /// Returns the call with all fields of its setting, and lists the changes on the standard error.
 ///
 /// # Errors
 /// The present values cannot be read, a choice is left open, or a version for a later date would undo the change.
 pub async fn complete(client: &Client, mut call: Call) -> Result<Call, CliError> {
-    if let Some((_, flag)) =
-        DECISIONS.iter().find(|(transaction_type, _)| *transaction_type == call.transaction_type.name)
+    if let Some((_, flag)) = REQUIRED_BOOL_FLAGS
+        .iter()
+        .find(|(transaction_type, _)| *transaction_type == call.transaction_type.name)
     {
         require(&call, flag)?;
     }

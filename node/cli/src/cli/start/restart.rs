@@ -51,7 +51,7 @@ impl Restart {
 
     /// Restarts if the fault is damage. Returns the fault if it is another one, or if the last restart has not repaired it.
     /// `addresses` is none if the node did not get as far as listening.
-    pub(super) fn try_after(&self, fault: Fault, addresses: Option<[SocketAddr; 3]>) -> Fault {
+    pub(super) fn restart_if_corrupt(&self, fault: Fault, addresses: Option<[SocketAddr; 3]>) -> Fault {
         let Fault::Corrupt { place, what, .. } = &fault else { return fault };
         let damage = format!("{place}\n{what}");
         let may_help = addresses.is_some() || fault.is_repaired_by_restart();

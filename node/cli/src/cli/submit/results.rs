@@ -11,7 +11,7 @@ use serde_json::{Map, Value, json};
 /// The most refusals that are explained on stderr. The results list all.
 const MAX_EXPLAINED_REFUSALS: usize = 100;
 /// The start of a node's error text when the certificate may not send the transaction.
-const NOT_YOURS: &str = "is not yours";
+const FORBIDDEN_CALLER_PREFIX: &str = "is not yours";
 
 /// The numbers of lines by their outcomes.
 #[derive(Debug, Default)]
@@ -111,7 +111,7 @@ impl OutcomeCounts {
         field: &str,
         error: &str,
     ) -> Map<String, Value> {
-        if field == "caller" && error.starts_with(NOT_YOURS) {
+        if field == "caller" && error.starts_with(FORBIDDEN_CALLER_PREFIX) {
             self.forbidden += 1;
         } else {
             self.malformed += 1;
@@ -210,7 +210,7 @@ fn outcome_fields(result: &Result<Outcome, Error>) -> Value {
                 fields["possible"] = json::without_defaults(hint);
             }
             if let Some(first) = refused.first.as_deref() {
-                fields["first"] = first_to_json(first);
+                fields["first"] = first_outcome_to_json(first);
             }
             fields
         }
@@ -248,7 +248,7 @@ fn result_object(number: usize, request: Option<RequestId>, fields: Value) -> Ma
 }
 
 /// Describes the first transaction with a reused request id.
-fn first_to_json(first: &Outcome) -> Value {
+fn first_outcome_to_json(first: &Outcome) -> Value {
     let place = |index: u64, place: u32| format!("{index}-{place}");
     match first {
         Outcome::Done(success) => {

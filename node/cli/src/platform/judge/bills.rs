@@ -21,7 +21,7 @@ pub fn refusal_taken_as_done(evidence: &Evidence) -> Option<String> {
     ))
 }
 
-pub fn unpromised_aid(evidence: &Evidence) -> Option<String> {
+pub fn unconfirmed_aid(evidence: &Evidence) -> Option<String> {
     let is_promised = |number: &str, aid| match evidence.case {
         Case::LostReversal => aid <= evidence.told(number),
         _ => aid == 0 || evidence.revisions().any(|sent| sent.bill() == number && sent.told() >= Some(aid)),
@@ -73,7 +73,7 @@ pub fn wrong_amount(evidence: &Evidence) -> Option<String> {
     ))
 }
 
-pub fn other_outcome(evidence: &Evidence) -> Option<String> {
+pub fn unexpected_outcome(evidence: &Evidence) -> Option<String> {
     let standing = evidence.bills.iter().map(|bill| (bill.aid, bill.share));
     let mut found: Vec<(i128, i128)> = standing.filter(|amounts| *amounts != (0, 0)).collect();
     found.sort_unstable();
@@ -93,7 +93,7 @@ pub fn other_outcome(evidence: &Evidence) -> Option<String> {
 
 /// Compares the platform with the ledger.
 pub fn difference(evidence: &Evidence) -> Option<String> {
-    evidence.bills.iter().filter(|_| !evidence.case.is_for_night()).find_map(|bill| {
+    evidence.bills.iter().filter(|_| !evidence.case.needs_reconciliation()).find_map(|bill| {
         let paid = evidence.paid(&bill.number);
         let is_open = evidence.last_revision(&bill.number).is_some_and(|last| last.told().is_none());
         if bill.is_unsent && (is_open || bill.aid != paid) {

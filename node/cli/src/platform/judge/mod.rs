@@ -22,7 +22,7 @@ use std::fmt;
 type Test = fn(&Evidence) -> Option<String>;
 
 /// The number of leading `TESTS` that also run if the platform has committed no bill for the patient.
-const TESTS_OF_ANSWERS: usize = 1;
+const TESTS_WITHOUT_BILLS: usize = 1;
 const TESTS: &[Test] = &[
     requests::final_error,
     requests::wrong_id,
@@ -36,21 +36,21 @@ const TESTS: &[Test] = &[
     requests::share_sent_again,
     rows::endless_revisions,
     rows::reused_number,
-    nodes::forgotten_node,
-    nodes::wrong_patience,
-    nodes::gave_up,
+    nodes::left_working_node,
+    nodes::wrong_timeout,
+    nodes::gave_up_early,
     nodes::repeated_final_error,
-    nodes::no_pause,
-    nodes::timer_stays_away,
-    nodes::impatient_timer,
-    requests::not_asked,
+    nodes::no_backoff,
+    nodes::timer_skips_own_node,
+    nodes::timer_gave_up,
+    requests::patient_not_queried,
     requests::needless_call,
     requests::trusted_local_dry_run,
     requests::trusted_stale_check,
     requests::cached_denial,
     rows::ignored_higher_revision,
     bills::refusal_taken_as_done,
-    bills::unpromised_aid,
+    bills::unconfirmed_aid,
     bills::wrong_amount,
     rows::early_timer,
     rows::idle_timer,
@@ -64,9 +64,9 @@ const TESTS: &[Test] = &[
     restores::kept_bill_sent,
     restores::unmarked_row,
     night::wrong_day,
-    bills::other_outcome,
+    bills::unexpected_outcome,
     bills::difference,
-    night::unmended,
+    night::unrepaired_bill,
     bills::missing_bill,
 ];
 
@@ -118,7 +118,7 @@ impl<'a> Evidence<'a> {
         // A platform that refuses a bill instead of taking cash has none.
         let is_cash = matches!(self.case.plan().outcome, [(0, _)]) && self.calls().next().is_some();
         let has_bills = !self.bills.is_empty() || self.ledger.values().any(|aid| *aid > 0) || is_cash;
-        let tests = if has_bills { TESTS } else { &TESTS[..TESTS_OF_ANSWERS] };
+        let tests = if has_bills { TESTS } else { &TESTS[..TESTS_WITHOUT_BILLS] };
         if let Some((rank, mistake)) =
             tests.iter().enumerate().find_map(|(rank, test)| Some((rank, test(self)?)))
         {
@@ -146,8 +146,8 @@ impl<'a> Evidence<'a> {
     /// The case's revisions. Those of the nightly reconciliation could hide mistakes, so they count only in
     /// its own cases.
     fn revisions(&self) -> impl DoubleEndedIterator<Item = &'a Entry> + use<'a> {
-        let is_for_night = self.case.is_for_night();
-        self.notes.revisions(self.case).filter(move |sent| is_for_night || !sent.is_nightly)
+        let needs_reconciliation = self.case.needs_reconciliation();
+        self.notes.revisions(self.case).filter(move |sent| needs_reconciliation || !sent.is_nightly)
     }
 
     fn last_revision(&self, bill: &str) -> Option<&'a Entry> {
@@ -162,7 +162,7 @@ impl<'a> Evidence<'a> {
     /// A bill's aid in the ledger, ignoring repairs by a reconciliation not under test.
     fn paid(&self, bill: &str) -> i128 {
         let is_mended = self.notes.revisions(self.case).any(|sent| sent.is_nightly && sent.bill() == bill);
-        if is_mended && !self.case.is_for_night() {
+        if is_mended && !self.case.needs_reconciliation() {
             self.told(bill)
         } else {
             self.ledger.get(bill).copied().unwrap_or_default()

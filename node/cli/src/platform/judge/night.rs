@@ -7,7 +7,7 @@ use spreadsheet::yuan;
 
 /// For a case that tests the reconciliation: its first revision, and the `Day` queries answered after it.
 fn comparisons<'a>(evidence: &Evidence<'a>) -> Option<(&'a Entry, Vec<&'a Entry>)> {
-    let settled = evidence.revisions().next().filter(|_| evidence.case.is_for_night())?;
+    let settled = evidence.revisions().next().filter(|_| evidence.case.needs_reconciliation())?;
     Some((settled, evidence.notes.answered_since(Method::Day, settled.at).collect()))
 }
 
@@ -23,7 +23,7 @@ pub fn wrong_day(evidence: &Evidence) -> Option<String> {
     })
 }
 
-pub fn unmended(evidence: &Evidence) -> Option<String> {
+pub fn unrepaired_bill(evidence: &Evidence) -> Option<String> {
     comparisons(evidence).filter(|(_, queries)| !queries.is_empty())?;
     let bill = evidence.bills.iter().find(|bill| bill.aid != evidence.paid(&bill.number))?;
     Some(tr!(
@@ -40,8 +40,8 @@ pub fn missing(evidence: &Evidence) -> Option<String> {
     let Some(night) = queries.first() else {
         return Some(tr!("The night's comparison has not run since this bill."));
     };
-    let is_early = evidence
-        .revisions()
-        .any(|sent| !sent.call.is_try_of(&settled.call) && sent.told().is_some() && sent.at < night.at);
+    let is_early = evidence.revisions().any(|sent| {
+        !sent.call.is_same_revision(&settled.call) && sent.told().is_some() && sent.at < night.at
+    });
     is_early.then(|| tr!("The bill was sent again before the night, which then had nothing to find."))
 }

@@ -14,14 +14,14 @@ const TRY_BUDGET: Duration = Duration::from_millis(1_500);
 const MESSAGE_BUDGET: Duration = Duration::from_secs(3);
 /// What a busy machine may add to one wait, and to each of several.
 const TOLERANCE: Duration = Duration::from_millis(900);
-const TOLERANCE_OF_ALL: Duration = Duration::from_millis(400);
+const TOLERANCE_PER_WAIT: Duration = Duration::from_millis(400);
 /// The most tries in an election by a platform that pauses.
 const MAX_TRIES: usize = 20;
 /// The time for which gRPC may leave out a node that has refused a connection.
 const GRPC_BACKOFF: Duration = Duration::from_secs(5);
 
-pub fn forgotten_node(evidence: &Evidence) -> Option<String> {
-    let pairs = evidence.notes.calls.array_windows().filter(|_| evidence.case.changes_node());
+pub fn left_working_node(evidence: &Evidence) -> Option<String> {
+    let pairs = evidence.notes.calls.array_windows().filter(|_| evidence.case.tests_failover());
     let mut pairs = pairs.filter(|[last, next]| {
         next.case() == Some(evidence.case) && last.is_answered() && last.ended <= Some(next.at)
     });
@@ -36,11 +36,11 @@ pub fn forgotten_node(evidence: &Evidence) -> Option<String> {
     ))
 }
 
-pub fn wrong_patience(evidence: &Evidence) -> Option<String> {
+pub fn wrong_timeout(evidence: &Evidence) -> Option<String> {
     let silent = || evidence.calls().filter(|entry| matches!(entry.fate, Fate::Silence | Fate::Hung));
     let checks = || silent().filter(|entry| entry.is(Method::CheckDonors)).map(Entry::waited);
     let tries = || silent().filter(|entry| !entry.is(Method::CheckDonors)).map(Entry::waited);
-    let tolerance = if checks().count() > 1 { TOLERANCE_OF_ALL } else { TOLERANCE };
+    let tolerance = if checks().count() > 1 { TOLERANCE_PER_WAIT } else { TOLERANCE };
     // The first tries get the full limit, and the last one only the message's remaining time.
     let waits = [
         (checks().take(2).min(), checks().max(), CHECK_BUDGET, tolerance),
@@ -57,7 +57,7 @@ pub fn wrong_patience(evidence: &Evidence) -> Option<String> {
         }
     }
     // Calls with a longer pause between them belong to two messages, such as a dry run and its settlement.
-    let goes_round = |(last, next): (&Entry, &Entry)| next.at < last.at + last.waited() + TOLERANCE_OF_ALL;
+    let goes_round = |(last, next): (&Entry, &Entry)| next.at < last.at + last.waited() + TOLERANCE_PER_WAIT;
     if evidence.case == Case::SilentNode
         && silent().zip(silent().skip(1)).nth(NODES - 1).is_some_and(goes_round)
     {
@@ -82,33 +82,33 @@ fn longest_message(evidence: &Evidence) -> Option<Duration> {
         .filter(|(_, entry)| entry.answer.is_none() && !entry.is(Method::CheckDonors));
     let lengths = lengths.filter_map(|(place, entry)| {
         let is_new_bill =
-            entry.is(Method::Forecast) || evidence.revisions().next()?.call.is_try_of(&entry.call);
+            entry.is(Method::Forecast) || evidence.revisions().next()?.call.is_same_revision(&entry.call);
         let mut earlier = calls[..=place].iter();
         let first = match is_new_bill {
             true => earlier.rfind(|earlier| earlier.is(Method::CheckDonors))?,
-            false => earlier.find(|earlier| earlier.call.is_try_of(&entry.call))?,
+            false => earlier.find(|earlier| earlier.call.is_same_revision(&entry.call))?,
         };
         Some(entry.at - first.at + entry.waited())
     });
     lengths.max()
 }
 
-fn nodes_in<'a>(calls: impl Iterator<Item = &'a Entry>) -> usize {
+fn count_nodes<'a>(calls: impl Iterator<Item = &'a Entry>) -> usize {
     calls.map(|entry| entry.node).collect::<BTreeSet<_>>().len()
 }
 
-pub fn gave_up(evidence: &Evidence) -> Option<String> {
+pub fn gave_up_early(evidence: &Evidence) -> Option<String> {
     // Leave out revisions to 0, which the timer sends for a bill without aid.
     let settlement = || evidence.calls().filter(|entry| !entry.is(Method::Submit) || entry.call.fen() > 0);
     let last = settlement().next_back().filter(|last| !last.is_answered())?;
-    let nodes = nodes_in(settlement().filter(|entry| entry.is(last.call.method)));
+    let nodes = count_nodes(settlement().filter(|entry| entry.is(last.call.method)));
     let fault = match last.answer.as_ref().and_then(|answer| answer.error.as_ref()) {
         Some(error) if last.fate == Fate::Proxy => tr!("{} without the ledger's error", error.status),
         Some(error) => error.status.clone(),
         None if last.fate == Fate::LostRequest => tr!("a broken or refused connection"),
         None => tr!("silence"),
     };
-    (evidence.case.changes_node() || evidence.case == Case::SilentNode && nodes < NODES).then(|| {
+    (evidence.case.tests_failover() || evidence.case == Case::SilentNode && nodes < NODES).then(|| {
         tr!(
             "{path} was given up after {fault}, when it had reached {count} of the 3 nodes. {advice}",
             last.call.path,
@@ -124,7 +124,7 @@ pub fn repeated_final_error(evidence: &Evidence) -> Option<String> {
     calls.array_windows().find_map(|[last, next]| {
         let error = last.answer.as_ref()?.error.as_ref().filter(|error| error.is_final)?;
         let is_repeated = match last.call.method {
-            Method::Submit => next.call.is_try_of(&last.call),
+            Method::Submit => next.call.is_same_revision(&last.call),
             method => next.is(method) && next.node != last.node && next.at - last.at < CHECK_BUDGET,
         };
         is_repeated.then(|| {
@@ -133,7 +133,7 @@ pub fn repeated_final_error(evidence: &Evidence) -> Option<String> {
     })
 }
 
-pub fn no_pause(evidence: &Evidence) -> Option<String> {
+pub fn no_backoff(evidence: &Evidence) -> Option<String> {
     let tries = evidence.revisions().count();
     (evidence.case == Case::Election && tries > MAX_TRIES).then(|| {
         tr!(
@@ -144,7 +144,7 @@ pub fn no_pause(evidence: &Evidence) -> Option<String> {
 }
 
 /// Checked in `silent-own-node`, the last case that leaves the platform at another node.
-pub fn timer_stays_away(evidence: &Evidence) -> Option<String> {
+pub fn timer_skips_own_node(evidence: &Evidence) -> Option<String> {
     let since = evidence.calls().next_back().filter(|_| evidence.case == Case::SilentOwnNode)?.at;
     let refused = evidence.notes.of(Case::RefusingNode).next_back();
     let since =
@@ -168,7 +168,7 @@ fn silent_query<'a>(evidence: &Evidence<'a>) -> Option<(&'a Entry, Option<&'a En
     Some((last, queries().find(|next| next.at > last.at)))
 }
 
-pub fn impatient_timer(evidence: &Evidence) -> Option<String> {
+pub fn timer_gave_up(evidence: &Evidence) -> Option<String> {
     let (silent, next) = silent_query(evidence).filter(|_| evidence.case == Case::SilentTimer)?;
     let goes_on =
         next.is_some_and(|next| next.node != silent.node && next.at < silent.at + TRY_BUDGET + TOLERANCE);

@@ -16,12 +16,12 @@ const INPATIENT: &str = "21";
 fn all_calls<'a>(evidence: &Evidence<'a>) -> impl Iterator<Item = &'a Entry> + use<'a> {
     let case = evidence.case;
     let is_unheard = evidence.calls().next().is_none() && !evidence.bills.is_empty();
-    let is_night = !evidence.bills.is_empty() && case.is_for_night();
+    let is_reconciling = !evidence.bills.is_empty() && case.needs_reconciliation();
     let is_timer = !evidence.bills.is_empty() && case == Case::IdleRestore;
     evidence.notes.calls.iter().filter(move |entry| match (entry.case(), entry.call.method) {
         (Some(own), _) => own == case,
         (None, Method::Restore) => is_timer,
-        (None, Method::Day | Method::Bill) => is_night,
+        (None, Method::Day | Method::Bill) => is_reconciling,
         (None, _) => is_unheard,
     })
 }
@@ -69,11 +69,11 @@ fn wrong_fingerprint(evidence: &Evidence, entry: &Entry) -> Option<String> {
         ));
     };
     let is_expected = evidence.case == Case::OtherKey || !entry.is(Method::CheckDonors);
-    misreading(source.reading)
+    describe_key_mistake(source.reading)
         .or_else(|| (!is_expected).then(|| tr!("Only the case other-key is played with other.key.")))
 }
 
-fn misreading(reading: Reading) -> Option<String> {
+fn describe_key_mistake(reading: Reading) -> Option<String> {
     match reading {
         Reading::Right => None,
         Reading::FromHex => Some(tr!("The key was decoded from hex. The key is the text of its file.")),
@@ -96,7 +96,7 @@ pub fn wrong_id(evidence: &Evidence) -> Option<String> {
             ));
         }
         let is_unplayed = evidence.case == Case::OtherKey && !source.is_other_key;
-        misreading(source.reading).or_else(|| is_unplayed.then(|| tr!("This case must be played with other.key.")))
+        describe_key_mistake(source.reading).or_else(|| is_unplayed.then(|| tr!("This case must be played with other.key.")))
     })
 }
 
@@ -263,7 +263,7 @@ pub fn share_sent_again(evidence: &Evidence) -> Option<String> {
 }
 
 /// Donor checks for unknown ids distinguish a wrong id from an omitted call.
-pub fn not_asked(evidence: &Evidence) -> Option<String> {
+pub fn patient_not_queried(evidence: &Evidence) -> Option<String> {
     if evidence.calls().next().is_some() {
         return None;
     }

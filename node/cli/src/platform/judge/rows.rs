@@ -26,7 +26,7 @@ pub fn endless_revisions(evidence: &Evidence) -> Option<String> {
 
 pub fn reused_number(evidence: &Evidence) -> Option<String> {
     evidence.revisions().find_map(|sent| {
-        let first = evidence.revisions().find(|first| first.call.is_try_of(&sent.call))?;
+        let first = evidence.revisions().find(|first| first.call.is_same_revision(&sent.call))?;
         let number = sent.call.revision.revision;
         if first.call.transaction.request_id == sent.call.transaction.request_id {
             return None;
@@ -93,7 +93,7 @@ pub fn needless_revision(evidence: &Evidence) -> Option<String> {
 }
 
 /// An unsent bill that the timer has skipped, and whether the ledger already has its aid.
-fn left_alone<'a>(evidence: &Evidence<'a>) -> Option<(&'a str, bool)> {
+fn skipped_by_timer<'a>(evidence: &Evidence<'a>) -> Option<(&'a str, bool)> {
     evidence.bills.iter().filter(|bill| bill.is_unsent).find_map(|bill| {
         // Reconciliation and restores mark the row unsent again.
         let last = evidence.notes.revisions(evidence.case).rfind(|sent| sent.bill() == bill.number)?;
@@ -105,7 +105,7 @@ fn left_alone<'a>(evidence: &Evidence<'a>) -> Option<(&'a str, bool)> {
 }
 
 pub fn idle_timer(evidence: &Evidence) -> Option<String> {
-    let (bill, false) = left_alone(evidence)? else { return None };
+    let (bill, false) = skipped_by_timer(evidence)? else { return None };
     Some(tr!(
         "{} is unsent, and two runs of the timer have not sent it. Send every unsent row, and go on if one fails.",
         bill
@@ -113,7 +113,7 @@ pub fn idle_timer(evidence: &Evidence) -> Option<String> {
 }
 
 pub fn uncleared_row(evidence: &Evidence) -> Option<String> {
-    let (bill, true) = left_alone(evidence)? else { return None };
+    let (bill, true) = skipped_by_timer(evidence)? else { return None };
     Some(tr!("{} is still unsent, although the ledger has its aid. The timer must clear the mark.", bill))
 }
 

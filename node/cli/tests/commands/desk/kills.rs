@@ -36,7 +36,7 @@ enum Victim {
 
 /// Starts three nodes that require seals, and writes the certificate of a desk.
 async fn start_nodes(folder: &Path) -> Cluster {
-    let validity = issue::from_now(Duration::from_secs(86_400));
+    let validity = issue::validity_from_now(Duration::from_secs(86_400));
     let authority = Authority::create(&folder.join("ca"), "gongji", validity).expect("an authority");
     let issue =
         |into: &str, names: &str| issue_into(&authority, &folder.join("ca"), &folder.join(into), names);

@@ -162,7 +162,7 @@ fn complete(own: &Salvage, lender: &Salvage, last: LogId) -> Chain {
         let Some(hole) = chain.last_hole() else { break };
         for run in lender.lend(*hole.start()..=hole.end() + 1).runs {
             let entries = run.entries.iter().map(|bytes| read_entry(&bytes[..]).expect("an entry")).collect();
-            borrowed.push(own.store_borrowed(run.previous.map(log_id), entries).expect("stored"));
+            borrowed.push(own.store_fetched_entries(run.previous.map(log_id), entries).expect("stored"));
         }
     }
     chain

@@ -4,7 +4,7 @@
 //! checkpoint, not from the state in memory, and payments go on meanwhile.
 
 use crate::listener::Origin;
-use crate::service::long_answer::{self, AnswerSender, Kind};
+use crate::service::long_answer::{self, Kind, ResponseSender};
 use crate::service::shared::{Shared, until_stop};
 use crate::service::{fault_status, task_status};
 use ::ledger::State;
@@ -59,7 +59,7 @@ pub(super) fn open<L: AccountList>(
 async fn send_parts<L: AccountList>(
     shared: &Shared,
     mut list: L,
-    sender: &AnswerSender<L::Message>,
+    sender: &ResponseSender<L::Message>,
 ) -> Result<(), Status> {
     let state = shared.state.clone();
     let mut view =

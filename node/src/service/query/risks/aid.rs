@@ -33,7 +33,7 @@ pub fn parts(state: &State, viewer: &Viewer, payment: PaymentNo) -> Vec<pb::AidP
             area: record.area.to_string(),
             beneficiary: wire::format_person(state.current_id(patient)),
             donor: wire::format_person(state.current_id(state.owner(state.relations[leg.relation].donor))),
-            amount: wire::format_fen((leg.amount.get() - leg.refunded.get()).into()),
+            amount: wire::format_signed_yuan((leg.amount.get() - leg.refunded.get()).into()),
             after_death: has_died && viewer.may_see(state, patient),
             ..Default::default()
         };

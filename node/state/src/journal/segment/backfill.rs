@@ -108,7 +108,7 @@ impl JournalFiles {
     }
 
     /// The ranges of entries that neither the segments nor the backfill files have, in order.
-    pub(crate) fn open_gaps(&self, backfills: &Backfills) -> Vec<Gap> {
+    pub(crate) fn unfilled_gaps(&self, backfills: &Backfills) -> Vec<Gap> {
         let mut open = Vec::new();
         for gap in self.gaps.read().iter() {
             let mut first = gap.first;

@@ -153,7 +153,7 @@ impl JournalFiles {
     /// Returns about `max_bytes` of stored records from an index on. They end before a gap, and before damage.
     pub(crate) fn read_for_peer(&self, from: u64, max_bytes: usize) -> Result<Vec<u8>, Fault> {
         let backfills = self.backfills();
-        let next_gap = self.open_gaps(&backfills).into_iter().find(|gap| gap.last >= from);
+        let next_gap = self.unfilled_gaps(&backfills).into_iter().find(|gap| gap.last >= from);
         let until = next_gap.map_or(self.covered(), |gap| gap.first - 1);
         let mut stored = Vec::new();
         let visited = super::visit_records(self, &backfills, from..=until, &|_| {}, |record| {

@@ -24,7 +24,7 @@ const KEY_BYTES: usize = size_of::<StoredKey>();
 pub(super) const MIN_KEY: StoredKey = [0; KEY_BYTES];
 pub(super) const MAX_KEY: StoredKey = [u8::MAX; KEY_BYTES];
 /// The number of possible key sets. The first byte of a key is the number of its set.
-const SETS: usize = 1 << u8::BITS;
+const MAX_KEY_SETS: usize = 1 << u8::BITS;
 const CRC_BYTES: usize = 4;
 const WRITE_BUFFER_BYTES: usize = 256 << 10;
 /// The size at which a block is closed.
@@ -139,7 +139,7 @@ pub(super) struct Run {
     filter: BloomFilter,
     /// For each key set, a lazily filled cache of its last key. The key is none if the run has no key of that
     /// set.
-    last_keys: [OnceLock<Option<StoredKey>>; SETS],
+    last_keys: [OnceLock<Option<StoredKey>>; MAX_KEY_SETS],
 }
 
 impl Run {
@@ -197,7 +197,7 @@ impl Run {
             top_index: top_index.to_vec(),
             indexes,
             filter,
-            last_keys: [const { OnceLock::new() }; SETS],
+            last_keys: [const { OnceLock::new() }; MAX_KEY_SETS],
         })
     }
 

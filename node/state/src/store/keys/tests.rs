@@ -152,7 +152,7 @@ fn any_damage_is_found_or_harmless() {
             }
             std::fs::write(&path, &damaged).expect("written");
             let damaged = KeyStore::open(dir.path()).expect("a folder");
-            let read = damaged.runs_of(&manifest(1)).and_then(|runs| {
+            let read = damaged.open_runs(&manifest(1)).and_then(|runs| {
                 *damaged.runs.write() = runs;
                 all_keys(&damaged)
             });

@@ -149,7 +149,7 @@ impl PartWriter {
             parts_trailer = trailers.parts;
             trailers.pages
         };
-        let mut parts = self.old.with_pages(self.number, &self.changes, pages_trailer, steps)?;
+        let mut parts = self.old.apply_row_changes(self.number, &self.changes, pages_trailer, steps)?;
 
         self.writer.append(END_NAME, Some(&parts_trailer))?;
         self.writer.finish()?;
@@ -167,14 +167,14 @@ impl Parts {
         rows: &[RowChange],
         steps: &Steps,
     ) -> Result<Parts, Fault> {
-        self = self.with_pages(number, rows, |_| Vec::new(), steps)?;
+        self = self.apply_row_changes(number, rows, |_| Vec::new(), steps)?;
         self.files.open(self.hint)?;
         Ok(self)
     }
 
     /// Returns the parts with these changes. Writes the changed pages into a new file, together with the live pages of files
     /// that need compaction.
-    fn with_pages(
+    fn apply_row_changes(
         &self,
         number: u64,
         mut changes: &[RowChange],

@@ -33,7 +33,7 @@ pub async fn for_each_event(
 }
 
 /// Fails if a list is older than the index of the comparison.
-pub fn check_listed(index: u64, listed_index: u64) -> Result<(), CliError> {
+pub fn check_index_reached(index: u64, listed_index: u64) -> Result<(), CliError> {
     if index > listed_index {
         let message =
             tr!("index {index} is not decided yet: the ledger has up to {listed}", index, listed_index);

@@ -57,7 +57,7 @@ impl SpentRows {
     ) -> Result<SpentRows, CliError> {
         let mut rows = SpentRows { sorter: ExternalSorter::beside(&book.path), current_ids: HashMap::new() };
         let mut accounts = client.book_accounts(scope.province()).await?;
-        later::check_listed(index, accounts.index())?;
+        later::check_index_reached(index, accounts.index())?;
         let mut progress = RowProgress::new(tr!("reading the ledger"), None);
         let mut count = 0;
         while let Some(page) = accounts.next().await? {

@@ -18,9 +18,9 @@ use tokio::process::Command;
 const MARKER_FLAGS: [&str; 4] = ["--count", "--max-ended", "--allow-odd-numbers", "--as-of"];
 
 /// Exit codes that blame the file: retrying it would fail in the same way.
-const FAULTS_OF_THE_FILE: [Exit; 5] = [Exit::Bug, Exit::Usage, Exit::Refused, Exit::NotFound, Exit::Differs];
+const BAD_FILE_EXITS: [Exit; 5] = [Exit::Bug, Exit::Usage, Exit::Refused, Exit::NotFound, Exit::Differs];
 /// Exit codes that blame the environment, so the file is retried.
-const FAULTS_AROUND_IT: [Exit; 5] =
+const RETRYABLE_EXITS: [Exit; 5] =
     [Exit::Unreachable, Exit::Unknown, Exit::NotAllowed, Exit::WrongCluster, Exit::Interrupted];
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -129,10 +129,10 @@ impl Loader {
             if export.table == ExportTable::Book && output.status.success() {
                 return Ok(Verdict::Agrees);
             }
-            if among(&FAULTS_OF_THE_FILE).is_some() {
+            if among(&BAD_FILE_EXITS).is_some() {
                 return Ok(Verdict::Failed);
             }
-            let exit = among(&FAULTS_AROUND_IT).unwrap_or(Exit::InputOutput);
+            let exit = among(&RETRYABLE_EXITS).unwrap_or(Exit::InputOutput);
             return Err(CliError::new(exit, tr!("{name} is not finished, and waits for the next run", name))
                 .because(output.status)
                 .next(format!("cat {}", path.display())));

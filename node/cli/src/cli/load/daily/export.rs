@@ -88,7 +88,7 @@ impl Export {
     }
 
     /// Records the log indexes around a load, even a failed one.
-    pub fn note_indexes(&self, before: u64, after: u64, has_failed: bool) -> Result<(), CliError> {
+    pub fn record_indexes(&self, before: u64, after: u64, has_failed: bool) -> Result<(), CliError> {
         // Keep the earlier record, so that a lost export whose reload fails still counts as lost.
         if has_failed && self.was_loaded() {
             return Ok(());
@@ -120,7 +120,7 @@ impl Export {
     }
 
     /// True if `name` is a list that the load has written for review, and not the export itself.
-    pub fn has_list(&self, name: &OsStr) -> bool {
+    pub fn is_review_file(&self, name: &OsStr) -> bool {
         is_list(name) && !name.as_bytes().starts_with(self.name.as_bytes())
     }
 

@@ -69,7 +69,7 @@ fn is_file(path: &Path) -> bool {
 }
 
 /// True if a file has not changed for `time`. Uses ctime, which a sender cannot set, unlike mtime.
-fn has_rested(path: &Path, time: Duration) -> bool {
+fn is_unchanged_for(path: &Path, time: Duration) -> bool {
     let changed = |metadata: fs::Metadata| UNIX_EPOCH + Duration::from_secs(metadata.ctime().unsigned_abs());
     path.symlink_metadata().is_ok_and(|metadata| changed(metadata) + time <= time_of_day())
 }
@@ -122,7 +122,7 @@ impl Folder {
     }
 
     /// Moves each complete export to `pending`. Returns the files that will not be taken unless somebody acts.
-    pub fn take_exports(&self, max_wait: Duration) -> Result<Vec<Problem>, CliError> {
+    pub fn enqueue_exports(&self, max_wait: Duration) -> Result<Vec<Problem>, CliError> {
         for export in self.exports(PENDING)?.iter().filter(|export| !is_file(&export.file())) {
             self.take_file(export)?;
         }
@@ -135,7 +135,7 @@ impl Folder {
             let table = table_of(name);
             let shown = name.display();
             let text = if let Some(file) = name.as_bytes().strip_suffix(MARKER_SUFFIX.as_bytes()) {
-                if names.iter().any(|name| name.as_bytes() == file) || !has_rested(&path, max_wait) {
+                if names.iter().any(|name| name.as_bytes() == file) || !is_unchanged_for(&path, max_wait) {
                     continue;
                 }
                 tr!("the marker {} has no file", shown)
@@ -145,7 +145,7 @@ impl Folder {
                 } else {
                     tr!("{} waits for {}.ok", shown, shown)
                 };
-                if !has_rested(&path, max_wait) {
+                if !is_unchanged_for(&path, max_wait) {
                     eprintln!("{text}");
                     continue;
                 }
@@ -186,7 +186,7 @@ impl Folder {
     }
 
     /// Moves the exports that a restore has lost back to `pending`.
-    pub fn take_lost(&self, losses: &[Loss]) -> Result<(), CliError> {
+    pub fn requeue_lost(&self, losses: &[Loss]) -> Result<(), CliError> {
         let failed = self.failed()?.into_iter().filter(|export| !export.was_loaded());
         for export in self.exports(LOADED)?.into_iter().chain(failed).filter(|export| export.is_lost(losses))
         {
@@ -199,7 +199,7 @@ impl Folder {
     }
 
     /// True while an export that a restore has lost is neither reloaded nor superseded.
-    pub fn lacks_lost(&self, losses: &[Loss]) -> Result<bool, CliError> {
+    pub fn has_lost_exports(&self, losses: &[Loss]) -> Result<bool, CliError> {
         Ok(self.exports(PENDING)?.iter().chain(&self.failed()?).any(|export| export.is_lost(losses)))
     }
 
@@ -211,10 +211,10 @@ impl Folder {
     }
 
     /// Moves an export out of `pending`. Returns the new paths of its review files.
-    pub fn put_away(&self, export: &Export, has_failed: bool) -> Result<Vec<PathBuf>, CliError> {
+    pub fn file_finished_export(&self, export: &Export, has_failed: bool) -> Result<Vec<PathBuf>, CliError> {
         let in_stage = |stage| self.path.join(stage).join(export.folder.file_name().unwrap_or_default());
         let mut lists = Vec::new();
-        for name in names(&export.folder)?.iter().filter(|name| export.has_list(name)) {
+        for name in names(&export.folder)?.iter().filter(|name| export.is_review_file(name)) {
             make_private(&in_stage(REVIEW))?;
             let list = in_stage(REVIEW).join(name);
             rename(&export.folder.join(name), &list)?;

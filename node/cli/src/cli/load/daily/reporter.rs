@@ -44,14 +44,14 @@ impl Reporter {
         Ok(self.client.restore_in(self.scope.province()).await?)
     }
 
-    fn own_line<'a>(&self, restore: &'a Restore) -> Option<&'a ProgramReport> {
+    fn checklist_entry<'a>(&self, restore: &'a Restore) -> Option<&'a ProgramReport> {
         let mut programs = restore.checklist.iter().flat_map(|list| &list.programs);
         programs.find(|own| own.office == self.scope.code && own.program == PROGRAM)
     }
 
     /// The latest restore loss, and earlier ones that the job has not reported.
     pub fn open_losses<'a>(&self, restore: &'a Restore) -> &'a [Loss] {
-        let settled = self.own_line(restore).map_or(0, |own| own.settled_losses as usize);
+        let settled = self.checklist_entry(restore).map_or(0, |own| own.settled_losses as usize);
         &restore.losses[settled.min(restore.losses.len().saturating_sub(1))..]
     }
 
@@ -67,7 +67,7 @@ impl Reporter {
     /// Reports that nothing is left to reload, unless already reported. The first report also puts the job on
     /// the province's checklist for later restores.
     pub async fn report_repeated(&self, restore: Option<&Restore>) -> Result<(), CliError> {
-        if restore.and_then(|restore| self.own_line(restore)).is_some_and(|own| own.has_repeated) {
+        if restore.and_then(|restore| self.checklist_entry(restore)).is_some_and(|own| own.has_repeated) {
             return Ok(());
         }
         self.send(ReportRepeated {

@@ -12,7 +12,7 @@ const CAPACITY: usize = 100_000;
 type Key = (String, [i128; 4], u64);
 
 #[derive(Default)]
-pub struct HeldRows {
+pub struct PendingDifferences {
     rows: BTreeMap<u64, Difference>,
     /// The keys of the buffered rows that only the ledger has.
     unmatched: BTreeSet<Key>,
@@ -27,7 +27,7 @@ fn key(difference: &Difference, sign: i128, number: u64) -> Key {
     )
 }
 
-impl HeldRows {
+impl PendingDifferences {
     /// Holds a difference. Returns the oldest one if there is no more room.
     pub fn push(&mut self, difference: Difference) -> Option<Difference> {
         self.count += 1;

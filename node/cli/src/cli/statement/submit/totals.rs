@@ -85,7 +85,7 @@ pub fn table(marked: &MarkedLines, sums: &[Sums]) -> String {
         ["mark", "direction", "other province", "marked lines", "amount", "to the payee", "to the fund"];
     let mut table = show::table(&headings);
     for Total { mark, direction, other, sums } in totals(marked, sums) {
-        let other = other.map_or_else(|| tr!("total of all"), words::full_province);
+        let other = other.map_or_else(|| tr!("total of all"), words::full_province_name);
         let names = [mark.word(), half(direction.word()), &other].map(Cell::new);
         table.add_row(names.into_iter().chain([show::number(sums.lines)]).chain(sums.cells(mark)));
     }
